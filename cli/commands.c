@@ -321,16 +321,23 @@ static const struct option MIRROR_REVERSE[] = {
     {0, "topics", "REGEX,...", "only topics whose whole name matches"},
     {0, "groups", "REGEX,...", "only groups whose whole name matches"},
     {0, "consistent", NULL, "keep a point for failover --consistent"},
+    {0, "dry-run", NULL, "only say what would be given up"},
     {'y', "yes", NULL, "do not ask for confirmation"},
     {0}};
 static const struct option MIRROR_FAILOVER[] = {
     {0, "consistent", NULL, "go back to a point where no transaction is torn"},
+    {0, "max-age", "MS", "of that point when the source was lost (default: 60000)"},
+    {0, "dry-run", NULL, "only say what would be given up"},
     {'y', "yes", NULL, "do not ask for confirmation"},
     {0}};
 static const struct option MIRROR_STATUS[] = {{'p', "partitions", NULL, "show each partition"},
                                               {0}};
 static const struct option MIRROR_RESUME[] = {
-    {0, "from", "PARTITION:OFFSET,...", "skip the records of one topic up to these offsets"}, {0}};
+    {0, "from", "PARTITION:OFFSET,...", "skip the records of one topic up to these offsets"},
+    {0, "cut", NULL, "follow a restored source, and set aside what it lacks"},
+    {0, "dry-run", NULL, "only say what would be given up"},
+    {'y', "yes", NULL, "do not ask for confirmation"},
+    {0}};
 static const struct option MIRROR_VERIFY[] = {
     {0, "accept", "NAME,...", "differences that are no problem, as mirror verify names them"},
     {0, "source-config", "FILE", "properties for the source (default: this node's file)"},
@@ -351,6 +358,7 @@ static const struct option MIRROR_USERS[] = {
 static const struct option MIRROR_BACK[] = {
     {0, "source-config", "FILE", "properties for the source (default: this node's file)"},
     {'f', "follow", NULL, "keep sending new records, until Ctrl-C"},
+    {0, "dry-run", NULL, "only check, and count what would be sent"},
     {'y', "yes", NULL, "do not ask for confirmation"},
     {0}};
 static const struct option MIRROR_DELETE[] = {
@@ -643,7 +651,7 @@ const struct cli_command COMMAND_TABLE[] = {
      run_mirror_promote, CONNECTED},
     {"mirror", "back", "MIRROR [TOPIC ...]", 1, MANY, MIRROR_BACK,
      "Gives the source what was written since the promotion.\n"
-     "Records keep their offsets. At the end, the offsets of groups are sent, too.",
+     "Records keep their offsets. Groups go back, too, and the topics follow again.",
      run_mirror_back, CONNECTED},
     {"mirror", "failover", "MIRROR [TOPIC ...]", 1, MANY, MIRROR_FAILOVER,
      "Takes writes here at once, without the source.\n"

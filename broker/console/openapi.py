@@ -314,6 +314,7 @@ route("POST topics/{topic}/redrive", "redrive",
 route("GET mirrors", "mirrors", "The mirrors of other clusters, and how far they are", thing(
     items=many(named("Mirror", thing(
         name=TEXT, source=TEXT, cluster_id=TEXT, paused=BOOL, offsets_age_ms=COUNT,
+        state=word("following sealed promoted failed-over"),
         findings=many(thing(problem=BOOL, sentence=TEXT)),
         topics=many(thing(
             topic=TEXT, state=word("following paused stopped closing promoted sealed"),

@@ -1,20 +1,22 @@
-/* millrace mirror back: gives the source what was written here since the promotion. */
-#include "cli/admin/group.h"
+/* millrace mirror back: gives the source what was written here since the promotion. It checks,
+ * seals, sends the records and the groups, and lets the topics follow again. */
+#include "cli/mirror/back.h"
+
 #include "cli/commands.h"
 #include "cli/mirror/compare.h"
-#include "cli/mirror/sender.h"
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
 
-#define AT_ONCE  64 /* partitions; each holds one Fetch answer */
-#define IDLE_MS  200
-#define LEAVE_MS 60000
+#define AT_ONCE 64 /* partitions; each holds one Fetch answer */
+#define IDLE_MS 200
+#define COPY_MS 60000 /* how long it waits for the mirror at the end */
 
 struct going_back {
     struct sides sides;
     struct sender sender;
-    VEC(struct way) ways; /* those of a topic stand together */
-    struct map topics;    /* name -> the way of partition 0 */
+    VEC(struct way) ways;              /* those of a topic stand together */
+    struct map topics;                 /* name -> struct back_ends */
+    struct alter_mirror_request steps; /* has the topics whose records go back */
     int64_t offsets, groups;
 };
 
@@ -23,7 +25,7 @@ struct going_back {
 /* The source may have more than the mirror end only if an earlier run has sent it. */
 static int way_add(struct going_back *g, struct comparing *w)
 {
-    struct way way = {.cursor = {.lead = w->here, .next = w->at_source.end},
+    struct way way = {.cursor = {.lead = w->here, .next = w->at_source.end, .end = w->at_here.end},
                       .source = w->source,
                       .next = w->at_source.end};
     int status = w->at_source.end > w->mirror_end ? compare_partition(w) : STATUS_DONE;
@@ -66,38 +68,48 @@ static int topic_add(struct going_back *g, const struct describe_mirrors_topic *
             i < topic->partitions_count ? MAX(topic->partitions[i].mirror_end, 0) : 0;
         status = way_add(g, &w);
     }
+    return status == STATUS_DONE && count > 0
+               ? back_check(s, g->ways.items + g->ways.count - count, (size_t)count)
+               : status;
+}
+
+static bool has_records_to_send(const struct describe_mirrors_topic *topic)
+{
+    return slice_equals_text(topic->state, "promoted") ||
+           (slice_equals_text(topic->state, "sealed") &&
+            slice_equals_text(topic->reason, "millrace mirror back"));
+}
+
+static int prepare(struct going_back *g)
+{
+    struct sides *s = &g->sides;
+    int status = STATUS_DONE;
+    g->steps.mirror = s->mirror.name;
+    g->steps.topics = arena_need(&s->here->arena, sizeof(struct slice) * (s->count + 1));
+    for (size_t i = 0; i < s->count && status == STATUS_DONE; i++) {
+        if (!has_records_to_send(s->topics[i]))
+            continue;
+        g->steps.topics[g->steps.topics_count++] = s->topics[i]->name;
+        status = topic_add(g, s->topics[i]);
+    }
     return status;
 }
 
-/* The cluster lifts its fence, and no longer takes new records at the source for an alarm. */
-static int prepare(struct going_back *g, const struct args *a)
+/* A step of broker/features/mirror/promotion/way_back.h. An older broker names no state of its
+ * mirror, and knows only the first step. */
+static int step(struct going_back *g, const char *action, struct alter_mirror_response *out)
 {
-    struct sides *s = &g->sides;
-    struct alter_mirror_request in = {.action = SLICE("back"), .mirror = s->mirror.name};
-    struct alter_mirror_response out;
-    int status = STATUS_DONE;
-    in.topics = arena_need(&s->here->arena, sizeof(*in.topics) * (s->count + 1));
-    for (size_t i = 0; i < s->count && status == STATUS_DONE; i++) {
-        const struct describe_mirrors_topic *topic = s->topics[i];
-        if (slice_equals_text(topic->state, "promoted")) {
-            in.topics[in.topics_count++] = topic->name;
-            status = topic_add(g, topic);
-        } else if (a->words.count > 1) {
-            status =
-                say(STATUS_REFUSED, "topic " SLICE_FMT " is not promoted", SLICE_ARG(topic->name));
-        }
-    }
-    FOR_EACH (w, g->ways.items, g->ways.count)
-        if (w->source.partition == 0)
-            map_put(&g->topics, w->source.topic, w);
-    if (status == STATUS_DONE && in.topics_count == 0)
-        return say(STATUS_REFUSED, "no topic of mirror %s is promoted", a->words.items[0]);
-    if (status == STATUS_DONE)
-        status = confirm(a, "Write to %d topics at " SLICE_FMT "?", in.topics_count,
-                         SLICE_ARG(s->mirror.source));
-    if (status == STATUS_DONE)
-        status = sender_start(&g->sender, &s->source);
-    return status == STATUS_DONE ? mirror_alter(s->here, &in, &out) : status;
+    struct metadata_response m;
+    *out = (struct alter_mirror_response){0};
+    if (g->steps.topics_count == 0 ||
+        (g->sides.mirror.state.size == 0 && strcmp(action, "back") != 0))
+        return STATUS_DONE;
+    g->steps.action = slice_from_text(action);
+    for (int64_t end_ms = clock_monotonic_ms() + LEAD_PATIENCE_MS;
+         !cluster_metadata_again(g->sides.here, NULL, 0, &m);)
+        if (!cluster_again(ERR_NETWORK_EXCEPTION, end_ms))
+            return say(STATUS_UNREACHED, "this cluster does not answer. Run this again");
+    return mirror_alter(g->sides.here, &g->steps, out);
 }
 
 /* --- Records --- */
@@ -172,109 +184,28 @@ static int records_send(struct going_back *g, bool follow)
     return interrupts_seen();
 }
 
-/* --- Groups --- */
+/* --- The end --- */
 
-static bool reads_any(const struct going_back *g, const struct group *group)
+/* Topics that still follow have only offsets to return, of consumers that have moved here. They
+ * stay out of a run that returns records, unless they are named. */
+static int groups_send(struct going_back *g, bool named)
 {
-    FOR_EACH (p, group->parts.items, group->parts.count)
-        if (map_find(&g->topics, p->topic) != NULL)
-            return true;
-    return false;
-}
-
-/* Members of Kafka Streams do not leave when they stop. Their sessions have to run out. */
-static int group_await(struct going_back *g, struct slice id, struct group *out,
-                       int64_t deadline_ms)
-{
-    for (bool told = false;; told = true) {
-        int status = group_look(g->sides.here, id, out);
-        if (status == STATUS_DONE && out->error_code != ERR_NONE &&
-            out->error_code != ERR_GROUP_ID_NOT_FOUND)
-            return say_refused(out->error_code, SLICE_NULL, "group " SLICE_FMT, SLICE_ARG(id));
-        if (status != STATUS_DONE || out->members_count == 0 || !reads_any(g, out) ||
-            clock_monotonic_ms() >= deadline_ms || interrupts_seen() != 0)
+    struct sides *s = &g->sides;
+    FOR_EACH (topic, s->topics, s->count) {
+        struct bounds *there;
+        struct back_ends *ends = arena_need(&s->here->arena, sizeof(*ends));
+        if (slice_equals_text((*topic)->state, "stopped") ||
+            (g->ways.count > 0 && !named && !has_records_to_send(*topic)))
+            continue;
+        int status = bounds_read(&s->source, (*topic)->name, &there, &ends->count);
+        if (status != STATUS_DONE)
             return status;
-        if (!told)
-            say(STATUS_DONE, "waiting for the members of group " SLICE_FMT " to leave",
-                SLICE_ARG(id));
-        vec_deinit(&out->parts);
-        pause_ms(IDLE_MS);
+        ends->offsets = arena_need(&s->here->arena, sizeof(int64_t) * ((size_t)ends->count + 1));
+        for (int32_t i = 0; i < ends->count; i++)
+            ends->offsets[i] = there[i].end;
+        map_put(&g->topics, (*topic)->name, ends);
     }
-}
-
-/* An offset above the source's end would make a consumer start anew. */
-static int group_send(struct going_back *g, struct slice id, int64_t deadline_ms)
-{
-    struct cluster *c = g->sides.here;
-    struct group ours, theirs = {0};
-    size_t count = 0;
-    int status = group_await(g, id, &ours, deadline_ms);
-    struct place *places = arena_need(&c->arena, sizeof(*places) * (ours.parts.count + 1));
-    FOR_EACH (p, ours.parts.items, ours.parts.count) {
-        const struct way *first = map_find(&g->topics, p->topic);
-        if (p->committed >= 0 && first != NULL &&
-            p->partition < g->ways.items + g->ways.count - first &&
-            slice_equal(first[p->partition].source.topic, p->topic))
-            places[count++] = (struct place){p->topic, p->partition,
-                                             .offset = MIN(p->committed, first[p->partition].next)};
-    }
-    if (status == STATUS_DONE && count > 0)
-        status = group_look(&g->sides.source, id, &theirs);
-    if (status == STATUS_DONE && count > 0 && theirs.members_count > 0) {
-        say(STATUS_DONE,
-            "group " SLICE_FMT " has members at the source, and keeps its offsets there",
-            SLICE_ARG(id));
-    } else if (status == STATUS_DONE && count > 0) {
-        status = group_commit(&g->sides.source, id, places, count);
-        g->groups += status == STATUS_DONE;
-        if (status == STATUS_DONE && ours.members_count > 0)
-            status =
-                say(STATUS_REFUSED,
-                    "group " SLICE_FMT " still has members here. Stop them, and run this again",
-                    SLICE_ARG(id));
-    }
-    vec_deinit(&ours.parts);
-    vec_deinit(&theirs.parts);
-    return status;
-}
-
-/* Returns false if a live broker has not given its list. */
-static bool groups_list(struct cluster *c, struct map *ids)
-{
-    struct metadata_response m;
-    struct describe_cluster_response live;
-    if (!cluster_metadata_again(c, NULL, 0, &m) ||
-        cluster_ask(c, NULL, API_DESCRIBE_CLUSTER, 0, &(struct describe_cluster_request){0},
-                    &live) != STATUS_DONE)
-        return false;
-    FOR_EACH (broker, live.brokers, live.brokers_count) {
-        struct list_groups_response out;
-        if (!lead_ask(&(struct lead){c, .leader = broker->broker_id}, API_LIST_GROUPS, 4,
-                      &(struct list_groups_request){0}, &c->arena, &out) ||
-            out.error_code != ERR_NONE)
-            return false;
-        FOR_EACH (it, out.groups, out.groups_count)
-            if (!slice_equals_text(it->protocol_type, "share"))
-                map_put(ids, it->group_id, c);
-    }
-    return true;
-}
-
-static int groups_send(struct going_back *g)
-{
-    int64_t deadline_ms = clock_monotonic_ms() + LEAVE_MS;
-    struct map ids = {0};
-    int status = STATUS_DONE;
-    while (status == STATUS_DONE && !groups_list(g->sides.here, &ids))
-        if (!cluster_again(ERR_COORDINATOR_NOT_AVAILABLE, deadline_ms))
-            status = say(STATUS_UNREACHED,
-                         "the records were sent, but a broker does not list its groups");
-    MAP_FOR_EACH (entry, &ids) {
-        int one = group_send(g, entry->key, deadline_ms);
-        status = MAX(status, one);
-    }
-    map_deinit(&ids);
-    return status;
+    return back_groups_send(s, &g->topics, &g->groups);
 }
 
 static int nothing_is_left(struct going_back *g)
@@ -290,9 +221,92 @@ static int nothing_is_left(struct going_back *g)
     return status;
 }
 
-static void summary_print(const struct going_back *g)
+static int seal(struct going_back *g)
+{
+    struct alter_mirror_response out;
+    for (bool told = false; interrupts_seen() == 0; told = true) {
+        int status = step(g, "back-seal", &out);
+        if (status != STATUS_DONE || out.transactions == 0)
+            return status;
+        if (!told)
+            say(STATUS_DONE, "waiting for open transactions to end");
+        pause_ms(5 * IDLE_MS);
+    }
+    return interrupts_seen();
+}
+
+/* The mirror replaces what was written here by the source's copy of it. */
+static void copy_await(struct going_back *g)
+{
+    struct cluster *c = g->sides.here;
+    struct describe_mirrors_request in = {.mirror = g->steps.mirror};
+    struct describe_mirrors_response out;
+    int64_t end_ms = clock_monotonic_ms() + COPY_MS;
+    for (bool lags = g->ways.count > 0;
+         lags && clock_monotonic_ms() < end_ms && interrupts_seen() == 0;) {
+        struct arena kept = cluster_scratch(c);
+        pause_ms(IDLE_MS);
+        lags = false;
+        if (mirrors_describe(c, &in, &out) == STATUS_DONE && !out.mirrors->paused)
+            FOR_EACH (t, out.mirrors->topics, out.mirrors->topics_count)
+                lags = lags || (t->lag != 0 && slice_equals_text(t->state, "following") &&
+                                map_find(&g->topics, t->name) != NULL);
+        cluster_scratch_end(c, kept);
+    }
+}
+
+static int hand_over(struct going_back *g, bool named)
+{
+    struct alter_mirror_response out;
+    int status = seal(g);
+    if (status == STATUS_DONE && g->ways.count > 0)
+        status = records_send(g, false);
+    if (status == STATUS_DONE)
+        status = groups_send(g, named);
+    if (status == STATUS_DONE && g->ways.count > 0)
+        status = nothing_is_left(g);
+    if (status != STATUS_DONE && g->ways.count > 0 && step(g, "back-undo", &out) == STATUS_DONE)
+        say(status, "the topics still take writes here");
+    if (status == STATUS_DONE)
+        status = step(g, "back-follow", &out);
+    if (status != STATUS_DONE)
+        return status;
+    FOR_EACH (it, out.findings, out.findings_count)
+        say(STATUS_DONE, SLICE_FMT, SLICE_ARG(it->sentence));
+    copy_await(g);
+    return STATUS_DONE;
+}
+
+static int go(struct going_back *g, const struct args *a)
+{
+    struct alter_mirror_response out;
+    bool follow = arg(a, "follow") != NULL;
+    if (follow && g->ways.count == 0)
+        return say(STATUS_REFUSED, "no topic of mirror %s is promoted", a->words.items[0]);
+    int status =
+        confirm(a, "Write to %d topics at " SLICE_FMT "%s?", g->steps.topics_count,
+                SLICE_ARG(g->sides.mirror.source),
+                follow ? "" : ", return the groups' offsets, and take no more writes here");
+    if (status == STATUS_DONE && g->ways.count > 0)
+        status = sender_start(&g->sender, &g->sides.source);
+    if (status == STATUS_DONE)
+        status = step(g, "back", &out);
+    interrupts_catch();
+    if (status != STATUS_DONE)
+        return status;
+    return follow ? records_send(g, true) : hand_over(g, a->words.count > 1);
+}
+
+static void summary_print(struct going_back *g, bool dry)
 {
     struct buffer b = {0};
+    FOR_EACH (w, g->ways.items, dry ? g->ways.count : 0)
+        g->offsets += w->cursor.end - w->next;
+    if (dry && !g->sides.here->json) {
+        printf("The source would get %lld offsets in %zu partitions. Nothing was changed.\n",
+               (long long)g->offsets, g->ways.count);
+        return;
+    }
     if (!g->sides.here->json) {
         printf("The source has all records of %zu partitions (%lld offsets were sent), and the "
                "offsets of %lld groups.\n",
@@ -312,16 +326,11 @@ int run_mirror_back(struct cluster *c, const struct args *a)
     int64_t open = 0;
     int status = sides_open(&g.sides, c, a);
     if (status == STATUS_DONE)
-        status = prepare(&g, a);
-    interrupts_catch();
+        status = prepare(&g);
+    if (status == STATUS_DONE && arg(a, "dry-run") == NULL)
+        status = go(&g, a);
     if (status == STATUS_DONE)
-        status = records_send(&g, arg(a, "follow") != NULL);
-    if (status == STATUS_DONE)
-        status = groups_send(&g);
-    if (status == STATUS_DONE)
-        status = nothing_is_left(&g);
-    if (status == STATUS_DONE)
-        summary_print(&g);
+        summary_print(&g, arg(a, "dry-run") != NULL);
     FOR_EACH (w, g.ways.items, g.ways.count) {
         open += w->open;
         way_deinit(w);

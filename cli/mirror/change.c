@@ -89,14 +89,44 @@ static int skips_read(struct cluster *c, struct slice rest, struct alter_mirror_
     return STATUS_DONE;
 }
 
+/* Prints what the action would give up, for --dry-run or before a question. With --yes, the
+ * action's own answer says it. A broker that is too old for this refuses the action's name. */
+static int losses_print(struct cluster *c, const struct args *a, struct alter_mirror_request in)
+{
+    struct alter_mirror_response out = {0};
+    bool dry = arg(a, "dry-run") != NULL;
+    if (!dry && arg(a, "yes") != NULL)
+        return STATUS_DONE;
+    in.action = arena_printf(&c->arena, SLICE_FMT "-dry-run", SLICE_ARG(in.action));
+    int status = mirror_alter(c, &in, &out);
+    if (status != STATUS_DONE)
+        return !dry && out.error_message.size > 0 &&
+                       memmem(out.error_message.data, out.error_message.size, in.action.data,
+                              in.action.size) != NULL
+                   ? STATUS_DONE
+                   : status;
+    (void)findings_print(c, out.findings, out.findings_count);
+    if (dry && !c->json)
+        puts("Nothing was changed.");
+    fflush(stdout);
+    return STATUS_DONE;
+}
+
 int run_mirror_change(struct cluster *c, const struct args *a)
 {
     struct alter_mirror_request in = request_of(c, a);
     struct alter_mirror_response out;
     int status = STATUS_DONE;
-    in.force = arg(a, "force") != NULL;
+    bool cuts = arg(a, "cut") != NULL, dry = arg(a, "dry-run") != NULL;
+    in.force = cuts || arg(a, "force") != NULL;
     if (arg(a, "from") != NULL)
         status = skips_read(c, slice_from_text(arg(a, "from")), &in);
+    if (status == STATUS_DONE && (cuts || dry))
+        status = losses_print(c, a, in);
+    if (status != STATUS_DONE || dry)
+        return status;
+    if (cuts)
+        status = confirm(a, "Follow the restored source with all topics, and give this up?");
     if (slice_equals_text(in.action, "delete"))
         status = confirm(a, "Delete mirror %s? Its topics stay.", a->words.items[0]);
     if (status == STATUS_DONE)
@@ -214,8 +244,15 @@ int run_mirror_failover(struct cluster *c, const struct args *a)
     struct alter_mirror_request in = request_of(c, a);
     if (arg(a, "consistent") != NULL)
         in.action = SLICE("failover-consistent");
-    int status = confirm(a, "Take writes here, and give up what mirror %s has not copied?",
-                         a->words.items[0]);
+    int64_t age_ms = 0;
+    int status = arg_number(a, "max-age", 1, INT32_MAX, &age_ms);
+    in.timeout_ms = (int32_t)age_ms;
+    if (status == STATUS_DONE)
+        status = losses_print(c, a, in);
+    if (status != STATUS_DONE || arg(a, "dry-run") != NULL)
+        return status;
+    status = confirm(a, "Take writes here, and give up this and what mirror %s has not seen?",
+                     a->words.items[0]);
     return status == STATUS_DONE ? sides_change(c, &in, "take writes here") : status;
 }
 
@@ -232,10 +269,12 @@ int run_mirror_turn(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE)
         status = accept_once(c, a, &in);
     if (status == STATUS_DONE)
-        status =
-            confirm(a,
-                    reverses ? "Stop taking writes here, and follow %s?"
-                             : "Follow %s, and set aside the records that only this cluster has?",
-                    arg(a, "source"));
+        status = losses_print(c, a, in);
+    if (status != STATUS_DONE || arg(a, "dry-run") != NULL)
+        return status;
+    status = confirm(a,
+                     reverses ? "Stop taking writes here, and follow %s?"
+                              : "Follow %s, and set aside the records that only this cluster has?",
+                     arg(a, "source"));
     return status == STATUS_DONE ? sides_change(c, &in, "follow the other cluster") : status;
 }

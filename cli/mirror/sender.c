@@ -349,7 +349,7 @@ static bool is_due(const struct way *w)
     return w->cursor.has && w->next < w->cursor.next;
 }
 
-static int check(const struct way *w)
+int sender_check(const struct way *w)
 {
     const struct batch_header *h = &w->cursor.h;
     if (h->base_offset == w->next && h->records_count == h->last_offset_delta + 1LL &&
@@ -367,7 +367,7 @@ int sender_send(struct sender *s, struct way **ways, size_t count)
     struct parcel *parcels = arena_need(&s->source->arena, sizeof(*parcels) * (count + 1));
     int status = STATUS_DONE;
     for (size_t i = 0; i < count && status == STATUS_DONE; i++) {
-        status = is_due(ways[i]) ? check(ways[i]) : STATUS_DONE;
+        status = is_due(ways[i]) ? sender_check(ways[i]) : STATUS_DONE;
         if (status == STATUS_DONE && is_due(ways[i]) && batch_is_transactional(&ways[i]->cursor.h))
             status = transactional_send(ways[i]);
     }

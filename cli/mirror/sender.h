@@ -26,6 +26,8 @@ struct sender {
 };
 
 int sender_start(struct sender *s, struct cluster *source) MUST_CHECK;
+/* Refuses a current batch that cannot get its offsets there. */
+int sender_check(const struct way *w) MUST_CHECK;
 /* Sends the current batch of each way that has one, and raises `next`. */
 int sender_send(struct sender *s, struct way **ways, size_t count) MUST_CHECK;
 void way_deinit(struct way *w);

@@ -55,6 +55,8 @@ static void head_print(const struct describe_mirrors_mirror *m)
         buffer_printf(&b, " " SLICE_FMT "=" SLICE_FMT, SLICE_ARG(it->name), SLICE_ARG(it->value));
     text_show(&shown, buffer_slice(&b), false);
     printf(SLICE_FMT "\n", SLICE_ARG(buffer_slice(&shown)));
+    if (m->state.size > 0)
+        printf("Its state is " SLICE_FMT ".\n", SLICE_ARG(m->state));
     if (m->offsets_age_ms >= 0)
         printf("The offsets of the groups are %.1f s old.\n", (double)m->offsets_age_ms / 1000);
     buffer_deinit(&b);

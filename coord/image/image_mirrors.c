@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "coord/image/image_internal.h"
+#include "coord/image/image_tier.h"
 #include "proto/base/check.h"
 #include "proto/base/vec.h"
 
@@ -42,6 +43,18 @@ struct mirror_partition topic_mirror_partition(const struct image_topic *topic, 
     const struct topic_mirror *m = topic->mirror;
     return m != NULL && index >= 0 && index < m->partitions_count ? m->partitions[index]
                                                                   : UNTOUCHED;
+}
+
+bool topic_can_return(const struct image_topic *topic)
+{
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        struct mirror_partition m = topic_mirror_partition(topic, i);
+        const struct image_tier *tier = topic->partitions[i].tier;
+        if (m.own_epoch == 0 || m.end_offset < 0 ||
+            (tier != NULL && tier->end_offset > m.end_offset))
+            return false;
+    }
+    return true;
 }
 
 const char *mirror_state_name(enum mirror_state state)

@@ -19,6 +19,8 @@
 #define MIRROR_RATE        "bytes.per.second"  /* on each node; absent: no limit */
 #define MIRROR_CONSISTENT  "consistent"  /* "true": the mirror keeps a point (failover_points.h) */
 #define MIRROR_KEEP_LONGER "keep.longer" /* "true": the source's log start is not taken over */
+/* image_tier_generation() of a source that is Millrace. With another one it was restored. */
+#define MIRROR_GENERATION "source.generation"
 
 #define MIRROR_EXCEPT "except" /* a regular expression of topics that are not copied */
 #define MIRROR_ACCEPT "accept" /* differences that hold nothing up (coord/compare/compare.h) */
@@ -59,7 +61,8 @@ enum mirror_state {
 struct mirror_partition {
     /* The mirror end: where the source's records end, and the leader epoch of the last one. -1: not
      * known yet. own_epoch is the first leader epoch after them, 0: there is none. A topic that
-     * follows again after a failover has the three numbers of its new source. */
+     * follows again after a failover has the three numbers of its new source. One that
+     * follows again without `cuts` has gone back: its own epochs are own_epoch to end_epoch. */
     int64_t end_offset;
     int32_t end_epoch;
     int32_t own_epoch;
@@ -96,6 +99,8 @@ enum mirror_state topic_mirror_state(const struct image_topic *topic); /* `topic
 bool topic_is_mirrored(const struct image_topic *topic);
 /* Also for a topic without a mirror, and for a partition that was added after the promotion. */
 struct mirror_partition topic_mirror_partition(const struct image_topic *topic, int32_t index);
+/* Whether what a promoted topic wrote itself can be replaced by its source's copy of that. */
+bool topic_can_return(const struct image_topic *topic);
 const char *mirror_state_name(enum mirror_state state); /* "following", ... */
 
 /* For the state machine. The copy has `partitions` partitions at least. NULL stays NULL. */

@@ -126,6 +126,10 @@
 /* If CHANGE_MIRRORED is not valid, its refusal names the values. */
 #define LEVEL_MIRROR_REFUSALS 5
 
+/* Copied offsets name their leader epochs (COPY_OFFSETS). A topic follows again after `mirror
+ * back` (RETURN_MIRRORED). A failover point may leave topics out. */
+#define LEVEL_PAIRS 5
+
 /* A transaction may add a mirror's copy. Only its records are refused. */
 #define LEVEL_COPIES_IN_TXNS 5
 

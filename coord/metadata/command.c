@@ -594,6 +594,12 @@ static void fields_change_mirrored(const struct codec *k, struct change_mirrored
     }
 }
 
+static void fields_copy_offsets(const struct codec *k, struct copy_offsets *c)
+{
+    fields_commit_offsets(k, &c->commit);
+    codec_i64(k, &c->epochs);
+}
+
 static void fields_note_mirrored(const struct codec *k, struct note_mirrored *c)
 {
     CODEC_FOR_EACH (k, note, c->notes, c->notes_count, 45) {

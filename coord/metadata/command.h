@@ -83,6 +83,8 @@
     X(MIRROR_TOPIC, 52, 4, mirror_topic, mirror_topic)                                             \
     X(CHANGE_MIRRORED, 53, 4, change_mirrored, change_mirrored)                                    \
     X(NOTE_MIRRORED, 54, 4, note_mirrored, note_mirrored)                                          \
+    X(COPY_OFFSETS, 110, 5, copy_offsets, copy_offsets)                                            \
+    X(RETURN_MIRRORED, 111, 5, return_mirrored, change_mirrored)                                   \
     X(IMPORT_TXNS, 55, 4, import_txns, import_txns)                                                \
     X(PUT_MIRROR_POINT, 56, 4, put_mirror_point, put_mirror_point)
 
@@ -603,6 +605,7 @@ struct command_mirrored {
  * - From NONE, PROMOTED or SEALED to FOLLOWING: the topic begins to follow a copy of itself that
  *   was promoted. `ends` are that copy's, and the logs are cut there.
  * - From SEALED to PROMOTED: it takes writes again, and nothing else changes.
+ * As RETURN_MIRRORED, sealed topics follow their former source, which was given their records.
  *   ERR_UNKNOWN_TOPIC_ID, ERR_INVALID_REQUEST */
 struct change_mirrored {
     struct slice mirror;
@@ -637,6 +640,13 @@ struct mirror_note {
 struct note_mirrored {
     struct mirror_note *notes;
     int32_t notes_count;
+};
+
+/* Commits offsets that were bounded by watermarks. A new leader epoch may have cut a log since. So
+ * nothing happens unless `epochs` is still what metadata_offsets_epochs() returns. */
+struct copy_offsets {
+    struct commit_offsets commit;
+    int64_t epochs;
 };
 
 struct command_imported_txn {

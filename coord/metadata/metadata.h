@@ -125,6 +125,9 @@ int64_t metadata_next_producer_id(const struct metadata *m);
 /* Whether the id's transaction is decided, and waits for its COMPLETE_TXN. */
 bool metadata_txn_is_ending(const struct metadata *m, struct slice id);
 
+/* The sum of the leader epochs of these offsets' partitions. It grows if one of them does. */
+int64_t metadata_offsets_epochs(const struct image *img, const struct commit_offsets *c);
+
 /* A digest of all state that must be equal on all nodes after the same entries. */
 uint64_t metadata_digest(const struct metadata *m);
 

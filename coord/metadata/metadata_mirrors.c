@@ -360,7 +360,59 @@ enum error_code apply_change_mirrored(struct apply *a, const struct change_mirro
     return err;
 }
 
+/* The source has numbered the same records under its own epochs. So they are copied once more, and
+ * the groups keep their offsets. */
+static void topic_return(struct apply *a, const struct change_mirrored *c, struct uuid id)
+{
+    struct image_topic *topic = topic_edit(a, id);
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        struct mirror_partition *m = &topic->mirror->partitions[i];
+        m->end_epoch = topic->partitions[i].leader_epoch;
+        m->cuts = false;
+        m->held_offset = -1;
+        epoch_raise(&topic->partitions[i], m->end_epoch + 1);
+    }
+    text_set(&topic->mirror->reason, c->reason);
+    topic->mirror->state = MIRROR_FOLLOWING;
+    topic->mirror->changed_ms = c->time_ms;
+    topic->mirror->attempt = 0;
+    topic_changed(a, id);
+}
+
+enum error_code apply_return_mirrored(struct apply *a, const struct change_mirrored *c)
+{
+    FOR_EACH (t, c->topics, c->topics_count) {
+        const struct image_topic *topic = image_find_topic_by_id(a->m->img, t->topic_id);
+        if (topic_mirror_state(topic) != MIRROR_SEALED || !is_of(topic, c->mirror) ||
+            !topic_can_return(topic))
+            return refuse(a->reason, ERR_INVALID_REQUEST,
+                          "A topic has changed since it was sealed");
+    }
+    FOR_EACH (t, c->topics, c->topics_count)
+        topic_return(a, c, t->topic_id);
+    return ERR_NONE;
+}
+
 /* --- Partitions --- */
+
+int64_t metadata_offsets_epochs(const struct image *img, const struct commit_offsets *c)
+{
+    int64_t sum = 0;
+    FOR_EACH (row, c->offsets, c->offsets_count) {
+        const struct image_topic *topic = image_find_topic(img, row->topic);
+        const struct image_partition *p =
+            topic ? image_find_partition(topic, row->partition) : NULL;
+        sum += p != NULL ? p->leader_epoch : 0;
+    }
+    return sum;
+}
+
+enum error_code apply_copy_offsets(struct apply *a, const struct copy_offsets *c)
+{
+    bool stale = metadata_offsets_epochs(a->m->img, &c->commit) != c->epochs;
+    return stale && !MUTANT(MUTANT_PAIR_STALE_WATERMARK) ? ERR_NONE
+                                                         : apply_commit_offsets(a, &c->commit);
+}
 
 static enum error_code check_note(const struct image *img, const struct mirror_note *n)
 {

@@ -96,6 +96,14 @@ enum mutant {
     MUTANT_MIRROR_KEEPS_STALE = 108,    /* a compacted copy goes on although it missed tombstones */
     MUTANT_MIRROR_OFFSET_AHEAD = 109,   /* a copied group offset is above the watermark */
     MUTANT_MIRROR_PROMOTES_EARLY = 110, /* a promotion does not wait for the watermark */
+    MUTANT_PAIR_NEVER_SEALS = 111,      /* a site follows the other one without a seal before */
+    MUTANT_PAIR_UNSEALS_EARLY = 112,    /* it takes writes again while its copy is closing */
+    MUTANT_PAIR_OLDER_WINS = 113,       /* a failback may follow the site that was replaced */
+    MUTANT_PAIR_LATE_PROMOTION = 114,   /* a late request promotes a copy whose source is open */
+    MUTANT_PAIR_SPLIT_IS_SILENT = 115,  /* nobody says that both sites take writes */
+    MUTANT_PAIR_STALE_WATERMARK = 116,  /* an offset from before a cut is committed after it */
+    MUTANT_PAIR_DROPS_OPTIONS = 117,    /* a change of sides forgets the mirror's options */
+    MUTANT_PAIR_AWAITS_THE_LOST = 118,  /* after a failover, groups still wait for the source */
     MUTANT_SHARE_ANSWERED_EARLY = 120,  /* an acknowledgement is answered before it is stored */
     MUTANT_SHARE_ANY_HOLDER = 121,      /* any member may acknowledge a held record */
     MUTANT_SHARE_LATEST_UNSTORED = 122, /* records go out before the first start is stored */

@@ -1,4 +1,5 @@
 # Creates, changes or checks a mirror. The node that gets the request talks to the source.
+# An action that gives records up changes nothing if its name ends with -dry-run.
 api 20060 AlterMirror
 versions 0
 flexible 0+
@@ -11,7 +12,7 @@ request
     name        string
     value       string    nullable  # null: the default
   topics        []string  # none: all of the mirror
-  timeout_ms    int32     # promote: the promotion is undone after this time
+  timeout_ms    int32     # promote: the promotion is undone after this time; failover: --max-age
   fence         bool      # promote: the source refuses records afterwards
   holds         bool      # promote: retention and compaction wait for `mirror back`
   force         bool      # delete: also while topics follow; users: also existing users
@@ -22,6 +23,7 @@ request
     salt        bytes
     stored_key  bytes
     server_key  bytes
+  sealed        bool      tag=10  # promote: only while the source is sealed
 
 response
   error_code     int16
@@ -31,3 +33,4 @@ response
   findings       []mirror_finding  common
     problem      bool
     sentence     string
+  transactions   int32             tag=10  # back-seal: those that may still write

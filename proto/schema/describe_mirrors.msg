@@ -41,3 +41,4 @@ response
         mirror_end    int64             default=-1  # -1: it is not promoted
         lost_from     int64             default=-1  # these were not copied
         lost_to       int64             default=-1
+    state             string            tag=10

@@ -9,6 +9,7 @@ request
   allow_auto_topic_creation              bool     4+    default=true
   include_cluster_authorized_operations  bool     8-10
   include_topic_authorized_operations    bool     8+
+  wants_generation                       bool     9+    tag=10000  # our own
 
 response
   throttle_time_ms               int32           3+    ignorable
@@ -35,3 +36,4 @@ response
     topic_authorized_operations  int32           8+    default=-2147483648
   cluster_authorized_operations  int32           8-10  default=-2147483648
   error_code                     int16           13+   ignorable
+  generation                     int64           9+    tag=10000 default=-1  # our own: of restores

@@ -43,3 +43,10 @@ response
     salt          bytes
     stored_key    bytes
     server_key    bytes
+  taken_ms        int64    tag=10  # this and the next two are only in a stored point
+  heard_ms        int64    tag=11  # the source still answered then
+  queues          []queue  tag=12
+    group         string
+    topic_id      uuid
+    partition     int32
+    start_offset  int64

@@ -7,6 +7,10 @@ request
   mirror         string
   topics         []uuid
   wants_offsets  bool  # the broker copies the offsets of its groups at once
+  epochs         []epoch  tag=10  # where do these leader epochs end?
+    topic_id     uuid
+    index        int32
+    epoch        int32
 
 response
   offsets_age_ms       int64             default=-1  # since its last whole copy of them began
@@ -28,3 +32,5 @@ response
     lag                int64
     lag_ms             int64
     why                string
+    leader_epoch       int32             tag=10 default=-1  # in which all this was read
+  epoch_ends           []int64           tag=10  # one for each of `epochs`; -1: not led here

@@ -59,6 +59,7 @@ void mirror_json(struct buffer *b, const struct describe_mirrors_mirror *m)
     json_key_text(b, "name", m->name);
     json_key_text(b, "source", m->source);
     json_key_text(b, "cluster_id", m->cluster_id);
+    json_key_text(b, "state", m->state.size > 0 ? m->state : SLICE_NULL);
     json_key(b, "paused");
     json_bool(b, m->paused);
     known_number(b, "offsets_age_ms", m->offsets_age_ms);

@@ -63,7 +63,7 @@ static enum error_code cut_at_mirror_end(struct partition *p, struct partition_e
     const struct partition_mirroring *m = &p->state.mirror;
     int32_t epoch, latest = log_latest_epoch(p->log, NULL);
     int64_t offset = MIN(m->end_offset, log_end_offset(p->log)), epoch_end;
-    if (!m->cuts || latest < 0 || latest >= m->own_epoch || MUTANT(MUTANT_MIRROR_NO_FAILBACK_CUT))
+    if (latest < 0 || latest >= m->own_epoch || MUTANT(MUTANT_MIRROR_NO_FAILBACK_CUT))
         return ERR_NONE;
     if (m->end_epoch >= 0) {
         log_epoch_end(p->log, m->end_epoch, &epoch, &epoch_end);
@@ -73,6 +73,22 @@ static enum error_code cut_at_mirror_end(struct partition *p, struct partition_e
         return log_truncate(p->log, offset, m->wall_ms);
     return cut_at(p, offset, log_start_offset(p->log), "records after the mirror end are set aside",
                   fx);
+}
+
+/* After `mirror back`, the source has these records under its own epochs and producer ids. */
+static enum error_code cut_own_epochs(struct partition *p, struct partition_effects *fx)
+{
+    const struct partition_mirroring *m = &p->state.mirror;
+    int32_t latest = log_latest_epoch(p->log, NULL);
+    if (!partition_is_mirrored(p) || m->own_epoch == 0 || latest < m->own_epoch ||
+        latest > m->end_epoch)
+        return ERR_NONE;
+    if (m->end_offset >= log_end_offset(p->log)) /* only epochs without records go */
+        return log_truncate(p->log, log_end_offset(p->log), m->wall_ms);
+    if (log_start_offset(p->log) > m->end_offset)
+        return anew(p, log_start_offset(p->log), fx);
+    return cut_at(p, m->end_offset, log_start_offset(p->log),
+                  "records after the mirror end are set aside", fx);
 }
 
 /* A replica may have copied more than the leader that found the records lost. They were never
@@ -96,7 +112,7 @@ static enum error_code cut_at_loss(struct partition *p, struct partition_effects
 
 enum error_code mirror_cut(struct partition *p, struct partition_effects *fx)
 {
-    enum error_code err = cut_at_mirror_end(p, fx);
+    enum error_code err = p->state.mirror.cuts ? cut_at_mirror_end(p, fx) : cut_own_epochs(p, fx);
     return err == ERR_NONE ? cut_at_loss(p, fx) : err;
 }
 

@@ -13,7 +13,7 @@ bool partition_apply_may_wait(const struct partition *p, const struct partition_
         return true;
     if (state->leader_epoch <= p->state.leader_epoch && !p->mirror.unready)
         return false;
-    if (m->cuts || m->lost_end_offset != 0)
+    if (m->cuts || m->lost_end_offset != 0 || (m->own_epoch > 0 && m->end_epoch >= m->own_epoch))
         return true;
     return state->leader == p->node_id &&
            (p->mirror.cut.kind != NEED_NOTHING || p->mirror.purged_offset > purged ||

@@ -110,6 +110,18 @@ class Side:
         consumer.close()
         return found
 
+    def work(self, group, topic, count):
+        """Finishes so many jobs of a queue, and returns them."""
+        return self.run("queue", "consume", group, topic, "--count", count).split()
+
+    def queue_starts(self, group):
+        text = self.run("queue", "describe", group, "--json", status=None)
+        return [it["start"] for it in json.loads(text)["partitions"]] if text[0] == "{" else None
+
+    def group_settings(self, group):
+        lines = self.run("config", "get", "group", group, "--json").splitlines()
+        return {row["key"]: row["value"] for row in map(json.loads, lines)}
+
     def acls(self, user):
         found = self.admin.describe_acls(AclBindingFilter(
             ResourceType.ANY, None, ResourcePatternType.ANY, f"User:{user}", None,

@@ -9,7 +9,9 @@
 #include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/promotion/sites.h"
+#include "broker/features/mirror/promotion/way_back.h"
 #include "coord/compare/compare.h"
+#include "coord/image/image_tier.h"
 #include "coord/image/level.h"
 #include "coord/image/topic_name.h"
 #include "proto/base/order.h"
@@ -25,6 +27,7 @@ struct action {
     struct alter_mirror_response *out;
     const struct image_topic **topics; /* those that are named, or all */
     int32_t count;
+    bool dry; /* it only says what would be given up */
 };
 
 /* Returns -1 unless the text is a number from 0 to `max`. */
@@ -124,7 +127,7 @@ static struct image_resource *suppose(struct action *a)
     struct image_resource *r = TASK_ARRAY(task, struct image_resource, 1);
     *r = (struct image_resource){
         RESOURCE_MIRROR, task->name,
-        TASK_ARRAY(task, struct image_config, old_count + in->settings_count + 2), old_count};
+        TASK_ARRAY(task, struct image_config, old_count + in->settings_count + 3), old_count};
     if (old_count > 0)
         memcpy(r->configs, task->mirror->configs, sizeof(*r->configs) * (size_t)old_count);
     FOR_EACH (s, in->settings, in->settings_count) {
@@ -155,6 +158,13 @@ static bool settings_submit(struct mirror_task *task, struct command_config_op *
     return task_wait(task);
 }
 
+bool mirror_set(struct mirror_task *task, const char *name, struct slice value)
+{
+    struct command_config_op op = {slice_from_text(name),
+                                   slice_is_null(value) ? CONFIG_DELETE : CONFIG_SET, value};
+    return slice_equal(mirror_setting(task->mirror, name), value) || settings_submit(task, &op, 1);
+}
+
 /* --- Actions --- */
 
 static bool check(struct action *a)
@@ -174,6 +184,10 @@ static bool compare(struct action *a)
 bool mirror_create(struct mirror_task *task, struct image_resource *mirror, struct slice cluster_id)
 {
     struct buffer command = {0};
+    struct slice generation;
+    if (!generation_ask(task, &generation))
+        return false;
+    setting_put(mirror, SLICE(MIRROR_GENERATION), generation);
     setting_put(mirror, SLICE(MIRROR_CLUSTER_ID), cluster_id);
     ledger_clear(task);
     command_encode_create_mirror(
@@ -249,10 +263,8 @@ static bool topics_keep(struct action *a, int states, enum mirror_state goal)
 
 static bool pause_all(struct action *a, bool paused)
 {
-    struct command_config_op op = {SLICE(MIRROR_IS_PAUSED), paused ? CONFIG_SET : CONFIG_DELETE,
-                                   paused ? SLICE("true") : SLICE_NULL};
-    return a->in->topics_count > 0 || task_is_paused(a->task) == paused ||
-           settings_submit(a->task, &op, 1);
+    return a->in->topics_count > 0 ||
+           mirror_set(a->task, MIRROR_IS_PAUSED, paused ? SLICE("true") : SLICE_NULL);
 }
 
 static bool is_not_closing(struct mirror_task *task)
@@ -297,6 +309,11 @@ static bool skips_submit(struct action *a)
     if (c.notes_count < a->in->settings_count)
         return task_problem(
             task, "--from needs partitions that have a leader, and offsets above their ends here.");
+    FOR_EACH (n, c.notes, c.notes_count)
+        task_note(task, "Partition %d skips %lld offsets.", n->partition,
+                  (long long)(n->end_offset - n->offset));
+    if (a->dry)
+        return true;
     task_submit(task, COMMAND(note_mirrored, &c), "skip records of topic", a->topics[0]->name);
     return task_wait(task);
 }
@@ -306,6 +323,10 @@ static bool resume(struct action *a)
     int from = MIRROR_BIT(MIRROR_PAUSED) | MIRROR_BIT(MIRROR_STOPPED);
     if (!topics_keep(a, from, MIRROR_FOLLOWING) || (a->in->settings_count > 0 && !skips_submit(a)))
         return false;
+    if (a->in->force && !restored_follow(a->task, a->dry))
+        return false;
+    if (a->dry)
+        return true;
     if (a->count > 0)
         states_change(a->task, a->topics, a->count,
                       (struct change_mirrored){.from = (int8_t)from, .state = MIRROR_FOLLOWING});
@@ -354,39 +375,59 @@ static bool promote(struct action *a)
         return false;
     if (a->count == 0)
         return true;
-    a->out->attempt = promote_begin(
-        task, a->topics, a->count,
-        (in->fence ? PROMOTE_FENCES : 0) | (in->holds ? PROMOTE_HOLDS : 0), in->timeout_ms);
+    a->out->attempt =
+        promote_begin(task, a->topics, a->count,
+                      (in->fence ? PROMOTE_FENCES : 0) | (in->holds ? PROMOTE_HOLDS : 0) |
+                          (in->sealed ? PROMOTE_REVERSES : 0),
+                      in->timeout_ms);
     return a->out->attempt != 0;
 }
 
 static bool back(struct action *a)
 {
-    if (!topics_keep(a, MIRROR_BIT(MIRROR_PROMOTED), MIRROR_PROMOTED))
+    struct slice step = a->in->action;
+    if (!topics_keep(a, MIRROR_BIT(MIRROR_PROMOTED) | MIRROR_BIT(MIRROR_SEALED), MIRROR_PROMOTED) ||
+        !way_back_allows(a->task, a->topics, a->count))
         return false;
-    FOR_EACH (topic, a->topics, a->count)
-        if (slice_is_null(ledger_get(a->task, LEDGER_BACK, (*topic)->name)))
-            ledger_put(a->task, LEDGER_BACK, (*topic)->name, SLICE("true"));
-    return task_wait(a->task) && fence_lift(a->task, a->topics, a->count);
+    if (slice_equals_text(step, "back"))
+        return way_back_begin(a->task, a->topics, a->count);
+    int32_t count = 0;
+    FOR_EACH (topic, a->topics, a->count) /* older nodes seal no tiered topic */
+        if (level_of(a->task->img) >= LEVEL_TIER_HOLDS ||
+            !image_topic_is_tiered(a->task->img, *topic))
+            a->topics[count++] = *topic;
+    a->count = count;
+    if (slice_equals_text(step, "back-seal"))
+        return way_back_seal(a->task, a->topics, a->count, &a->out->transactions);
+    if (slice_equals_text(step, "back-undo"))
+        return way_back_undo(a->task, a->topics, a->count);
+    return way_back_follow(a->task, a->topics, a->count);
 }
 
 static bool drop(struct action *a)
 {
     struct mirror_task *task = a->task;
-    struct buffer command = {0};
+    struct delete_mirror c = {task->name, a->in->force, self_wall_ms(task->parts->self)};
     if (!is_not_closing(task))
         return false;
-    FOR_EACH (topic, a->topics, a->in->force ? 0 : a->count)
-        if ((*topic)->mirror->state != MIRROR_PROMOTED)
+    FOR_EACH (topic, a->topics, a->count) {
+        enum mirror_state state = topic_mirror_state(*topic);
+        if (state != MIRROR_PROMOTED && !a->in->force && !way_back_is_over(*topic))
             return task_problem(
                 task,
                 "Topic " SLICE_FMT " is %s, not promoted. With --force the mirror is "
-                "deleted anyway, and the topic stays as it is, without writes.",
-                SLICE_ARG((*topic)->name), mirror_state_name((*topic)->mirror->state));
-    command_encode_delete_mirror(
-        &command,
-        &(struct delete_mirror){task->name, a->in->force, self_wall_ms(task->parts->self)});
-    task_submit(task, &command, "delete mirror", task->name);
+                "deleted anyway, and the topic %s.",
+                SLICE_ARG((*topic)->name), mirror_state_name(state),
+                state == MIRROR_SEALED ? "takes writes again" : "stays as it is, without writes");
+        if (state == MIRROR_SEALED || pair_failed_over(*topic))
+            task_note(
+                task,
+                "Topic " SLICE_FMT
+                " takes writes here. From now on nothing warns if it does so at the source, too.",
+                SLICE_ARG((*topic)->name));
+        c.stops = c.stops || state != MIRROR_PROMOTED;
+    }
+    task_submit(task, COMMAND(delete_mirror, &c), "delete mirror", task->name);
     if (!task_wait(task))
         return false;
     (void)task_refresh(task);
@@ -422,9 +463,9 @@ static bool users_of_source(struct action *a)
 }
 
 /* Topics whose mirror was deleted can fail over, too. */
-static bool failover(struct action *a)
+static bool fail_over(struct action *a, bool consistent)
 {
-    bool consistent = slice_equals_text(a->in->action, "failover-consistent");
+    struct failover how = {consistent, a->dry, a->in->timeout_ms};
     if (!topics_find(a))
         return false;
     if (a->count == 0 && !a->task->exists)
@@ -434,22 +475,46 @@ static bool failover(struct action *a)
     if (!topics_keep(a, ~(MIRROR_BIT(MIRROR_PROMOTED) | MIRROR_BIT(MIRROR_SEALED)),
                      MIRROR_PROMOTED))
         return false;
-    return a->count == 0 || sites_failover(a->task, a->topics, a->count, consistent);
+    if (a->count > 0 && !sites_failover(a->task, a->topics, a->count, how))
+        return false;
+    return a->dry || !a->task->exists || a->in->topics_count > 0 ||
+           mirror_set(a->task, MIRROR_FAILED_OVER, SLICE("true"));
 }
 
-static bool turn(struct action *a)
+static bool failover(struct action *a)
 {
-    struct turn t = {.reverses = slice_equals_text(a->in->action, "reverse"),
+    return fail_over(a, false);
+}
+
+static bool failover_consistent(struct action *a)
+{
+    return fail_over(a, true);
+}
+
+static bool turn(struct action *a, bool reverses)
+{
+    struct turn t = {.reverses = reverses,
                      .accepted = differences_accepted_by(a->in),
+                     .dry = a->dry,
                      .timeout_ms = a->in->timeout_ms};
     if (t.reverses && (t.timeout_ms <= 0 || t.timeout_ms > TURN_MS_MAX))
         return task_problem(a->task, "The time limit has to be 1 to %d ms.", TURN_MS_MAX);
     t.mirror = suppose(a);
-    if (t.mirror == NULL || (a->task->exists && !set(a)) || !sites_turn(a->task, &t))
+    if (t.mirror == NULL || (a->task->exists && !a->dry && !set(a)) || !sites_turn(a->task, &t))
         return false;
     a->topics = t.topics;
     a->count = t.count;
     return true;
+}
+
+static bool failback(struct action *a)
+{
+    return turn(a, false);
+}
+
+static bool reverse(struct action *a)
+{
+    return turn(a, true);
 }
 
 /* Whether an action needs a mirror of its name. */
@@ -468,13 +533,21 @@ static const struct {
                {"resume", resume, EXISTS, true},
                {"promote", promote, EXISTS, true},
                {"back", back, EXISTS, true},
+               {"back-seal", back, EXISTS, true},
+               {"back-undo", back, EXISTS, true},
+               {"back-follow", back, EXISTS, true},
                {"delete", drop, EXISTS, true},
                {"users", users, EXISTS, true},
                {"source-users", users_of_source, EXISTS, true},
                {"failover", failover, EITHER, true},
-               {"failover-consistent", failover, EXISTS, true},
-               {"failback", turn, EITHER, true},
-               {"reverse", turn, EITHER, true}};
+               {"failover-consistent", failover_consistent, EXISTS, true},
+               {"failback", failback, EITHER, true},
+               {"reverse", reverse, EITHER, true},
+               {"resume-dry-run", resume, EXISTS, false},
+               {"failover-dry-run", failover, EITHER, false},
+               {"failover-consistent-dry-run", failover_consistent, EXISTS, false},
+               {"failback-dry-run", failback, EITHER, false},
+               {"reverse-dry-run", reverse, EITHER, false}};
 
 /* So that the client's next request finds the change on any broker. */
 void brokers_await(struct mirror_task *task)
@@ -495,6 +568,7 @@ static enum error_code run(struct action *a)
     size_t i = 0;
     while (i < ARRAY_COUNT(ACTIONS) && !slice_equals_text(in->action, ACTIONS[i].word))
         i++;
+    a->dry = i < ARRAY_COUNT(ACTIONS) && !ACTIONS[i].changes;
     (void)task_begin(task, in->mirror);
     enum error_code err = ERR_INVALID_REQUEST;
     if (i == ARRAY_COUNT(ACTIONS)) {
@@ -524,7 +598,7 @@ static enum error_code run(struct action *a)
 void actions_run(struct mirror_task *task, const struct alter_mirror_request *in,
                  struct arena *arena, struct alter_mirror_response *out)
 {
-    struct action a = {task, in, out, NULL, 0};
+    struct action a = {task, in, .out = out};
     out->error_code = (int16_t)run(&a);
     (void)task_wait(task);
     out->findings = task_findings(task, arena, &out->findings_count);

@@ -120,8 +120,7 @@ static void stored_tell(struct mirror_task *task, const struct metadata_response
         any = true;
     }
     if (any)
-        task_note(task, "All of that is copied to the disks here, unless you give the copies "
-                        "remote.storage.enable=true and a local.retention.ms.");
+        task_note(task, "Without a store here, all of that is copied to the disks.");
 }
 
 static void unreadable(struct mirror_task *task, struct slice topic)
@@ -286,19 +285,18 @@ const struct metadata_response *check_source(struct mirror_task *task)
     topics_tell(task, m);
     check_patterns(task, m);
     (void)topics_copy(task, m);
-    if (offsets_compare(task, NULL, &seen))
+    if (offsets_count(task, &seen))
         task_note(task, "Groups: %d, of which %d have members.", seen.groups, seen.with_members);
     if (seen.share_groups > 0)
-        task_note(task, "Share groups are not copied. The source has %d.", seen.share_groups);
+        task_note(task, "Share groups: %d.", seen.share_groups);
     bool known = acls_copy(task, &acls);
     if (quotas_copy(task, &quotas) && known)
         task_note(task, "ACLs: %d. Quotas: %d.", acls, quotas);
     if (task_copies(task, "users") && users_missing(task, false) < 0)
         task_note(task, "So verify and promote cannot compare the users. Add --without users.");
     differences_of_brokers(task);
-    task_note(task,
-              "Not copied: delegation tokens, settings of groups, and what is in the files of the "
-              "source's brokers, such as super.users and the rules for principals.");
+    task_note(task, "Not copied: delegation tokens, and what is in the files of the "
+                    "source's brokers, such as super.users and the rules for principals.");
     task->dry = false;
     return m;
 }

@@ -4,6 +4,8 @@
 #include "broker/core/requests/scans.h"
 #include "broker/features/mirror/actions.h"
 #include "broker/features/mirror/worker.h"
+#include "replication/mirroring.h"
+#include "replication/reads.h"
 
 /* A thread for requests, with the task in which they run. */
 struct task_queue {
@@ -119,7 +121,7 @@ bool mirror_control_holds_group(struct mirror_control *m, const struct image *im
     mutex_lock(&m->lock);
     FOR_EACH (mirror, mirrors, count) {
         struct mirror_workers *c = workers_find(m, mirror->name);
-        holds = c == NULL || workers_holds_group(c, mirror, group) || holds;
+        holds = c == NULL || workers_holds_group(c, img, mirror, group) || holds;
     }
     mutex_unlock(&m->lock);
     return holds;
@@ -169,6 +171,7 @@ static void topic_progress(struct mirror_control *m, const struct image_topic *t
         out->partitions[out->partitions_count++] = (struct mirror_progress_partition){
             .topic_id = topic->id,
             .index = i,
+            .leader_epoch = p.leader_epoch,
             .high_watermark = p.high_watermark,
             .end = p.end_offset,
             .stable = p.stable_offset,
@@ -179,6 +182,30 @@ static void topic_progress(struct mirror_control *m, const struct image_topic *t
             .lag_ms = p.lag_ms,
             .why = p.why[0] != '\0' ? arena_text(arena, p.why) : SLICE("")};
     }
+}
+
+struct epoch_end {
+    int32_t epoch;
+    int64_t offset;
+};
+
+static enum error_code epoch_end_step(void *arg, struct partition *p, struct partition_effects *fx)
+{
+    struct epoch_end *e = arg;
+    (void)fx;
+    log_epoch_end(partition_log(p), e->epoch, &e->epoch, &e->offset);
+    e->offset = e->offset >= 0 ? e->offset : log_start_offset(partition_log(p));
+    return partition_check_leader(p, -1);
+}
+
+static int64_t epoch_end(struct mirror_control *m, const struct mirror_progress_epoch *asked)
+{
+    struct replica *r = replicas_find(m->parts.replicas, asked->topic_id, asked->index);
+    struct epoch_end e = {.epoch = asked->epoch};
+    bool leads = r != NULL && !replica_is_truncating(r) &&
+                 replica_mirror(r, false, epoch_end_step, &e) == ERR_NONE;
+    replica_unref(r);
+    return leads ? e.offset : -1;
 }
 
 void mirror_control_progress(struct mirror_control *m, const struct mirror_progress_request *in,
@@ -203,6 +230,9 @@ void mirror_control_progress(struct mirror_control *m, const struct mirror_progr
     out->partitions = mirror_progress_partition_array(arena, count);
     MAP_FOR_EACH (entry, &topics)
         topic_progress(m, entry->value, arena, out);
+    out->epoch_ends = arena_need(arena, sizeof(int64_t) * ((size_t)in->epochs_count + 1));
+    FOR_EACH (asked, in->epochs, in->epochs_count)
+        out->epoch_ends[out->epoch_ends_count++] = epoch_end(m, asked);
     map_deinit(&topics);
     image_unref(img);
 }

@@ -1,5 +1,6 @@
 /* Mirrors: the lag of the partitions that this node leads, and the state of its other work. */
 #include "broker/features/mirror/control.h"
+#include "broker/features/mirror/promotion/pair.h"
 #include "broker/observe/metrics/exposition.h"
 
 enum family { LAG, LAG_SECONDS, TOPICS, OFFSETS_AGE, PROBLEMS, FORGOTTEN, FAMILIES_COUNT };
@@ -88,7 +89,8 @@ static void look(const struct services *from, const struct image *img, struct ar
             in.topics[in.topics_count++] = (*topic)->id;
     }
     mirror_control_progress(from->subsystems->mirror, &in, arena, &s->progress);
-    if (paused || !mirror_copies(s->mirror, "groups"))
+    if (paused || !mirror_copies(s->mirror, "groups") ||
+        !pair_uses_source(pair_role(img, s->mirror)))
         s->progress.offsets_age_ms = -1;
 }
 

@@ -32,7 +32,7 @@ void progress_gather(struct mirror_task *task, const struct image_topic **topics
                      bool wants_offsets, struct progress *out)
 {
     struct mirror_progress_request in = {task->name, TASK_ARRAY(task, struct uuid, count), count,
-                                         wants_offsets};
+                                         .wants_offsets = wants_offsets};
     struct mirror_progress_response *own = TASK_ARRAY(task, struct mirror_progress_response, 1);
     int32_t self = task->parts->self->id;
     for (int32_t i = 0; i < count; i++)

@@ -1,6 +1,9 @@
 /* DescribeMirrors: the states from the metadata, the lag from the leaders, and what holds it up. */
 #include "broker/features/mirror/actions.h"
 #include "broker/features/mirror/progress.h"
+#include "broker/features/mirror/promotion/failover_points.h"
+#include "broker/features/mirror/promotion/pair.h"
+#include "broker/features/mirror/promotion/way_back.h"
 #include "coord/compare/compare.h"
 
 static void lost_tell(struct mirror_task *task, const struct image_topic *topic)
@@ -35,11 +38,14 @@ static void topic_tell(struct mirror_task *task, const struct image_topic *topic
         task_note(task, "Topic " SLICE_FMT " is paused.", SLICE_ARG(topic->name));
     else if (m->state == MIRROR_FOLLOWING && m->attempt != 0 && m->reason.size > 0)
         task_note(task, "The last promotion was undone. " SLICE_FMT, SLICE_ARG(m->reason));
+    else if (m->state == MIRROR_SEALED && way_back_is_over(topic))
+        way_back_tell_sealed(task, topic);
     else if (m->state == MIRROR_SEALED)
         task_problem(task,
-                     "Topic " SLICE_FMT " takes no writes until millrace mirror reverse has "
+                     "Topic " SLICE_FMT " takes no writes until " SLICE_FMT " has "
                      "ended. If that was cut short, repeat it.",
-                     SLICE_ARG(topic->name));
+                     SLICE_ARG(topic->name),
+                     SLICE_ARG(m->reason.size > 0 ? m->reason : SLICE("millrace mirror reverse")));
     else if (m->state == MIRROR_CLOSING)
         task_note(task, "A promotion is under way. Producers wait for it.");
     if (m->state == MIRROR_PROMOTED && topic_mirror_partition(topic, 0).held_offset >= 0)
@@ -123,8 +129,15 @@ static void progress_describe(struct mirror_task *task, const struct image_topic
         topic_tell(task, topics[i]);
         partitions_describe(task, topics[i], &progress, &out->topics[i]);
     }
-    out->offsets_age_ms = task_copies(task, "groups") ? progress.offsets_age_ms : -1;
-    if (task_is_over(task))
+    enum pair_role role = pair_role(task->img, task->mirror);
+    out->offsets_age_ms =
+        task_copies(task, "groups") && pair_uses_source(role) ? progress.offsets_age_ms : -1;
+    if (role == ROLE_FOLLOWING)
+        failover_point_tell(task);
+    if (role == ROLE_FAILED_OVER)
+        task_note(task, "This cluster has taken over. Keep the mirror until millrace mirror "
+                        "failback, so that its options pass on.");
+    else if (task_is_over(task))
         task_note(task,
                   "The move is over. When the source is no longer needed, delete the mirror.");
     progress_deinit(&progress);
@@ -141,6 +154,7 @@ static void mirror_describe(struct mirror_task *task, const struct describe_mirr
     out->file = folder != NULL ? arena_printf(arena, "%s/" SLICE_FMT ".properties", folder,
                                               SLICE_ARG(task->name))
                                : SLICE("");
+    out->state = slice_from_text(pair_role_name(pair_role(task->img, task->mirror)));
     out->paused = task_is_paused(task);
     out->settings = describe_mirrors_setting_array(arena, task->mirror->configs_count);
     FOR_EACH (it, task->mirror->configs, task->mirror->configs_count)

@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "broker/features/mirror/promotion/pair.h"
 #include "broker/features/mirror/requests.h"
 #include "coord/quorum/pending.h"
 #include "proto/client/singly.h"
@@ -108,7 +109,8 @@ bool task_suppose(struct mirror_task *task, const struct image_resource *mirror)
 {
     task->mirror = mirror;
     struct slice wanted =
-        arena_printf(&task->arena, SLICE_FMT " " SLICE_FMT " " SLICE_FMT, SLICE_ARG(task->name),
+        arena_printf(&task->arena, SLICE_FMT " " SLICE_FMT " " SLICE_FMT " " SLICE_FMT,
+                     SLICE_ARG(task->name), SLICE_ARG(mirror_setting(mirror, MIRROR_GENERATION)),
                      SLICE_ARG(mirror_setting(mirror, MIRROR_SOURCE)),
                      SLICE_ARG(mirror_setting(mirror, MIRROR_CLUSTER_ID)));
     if (task->connected.size > 0 && !slice_equal(wanted, buffer_slice(&task->connected)))
@@ -161,6 +163,8 @@ bool mirror_is_over(const struct image *img, struct slice name)
     FOR_EACH (topic, img->topics, img->topics_count)
         if ((*topic)->mirror != NULL && slice_equal((*topic)->mirror->name, name))
             seen |= MIRROR_BIT((*topic)->mirror->state);
+    if (image_resource_config(img, RESOURCE_MIRROR, name, SLICE(MIRROR_FAILED_OVER)).size > 0)
+        seen |= over; /* also when all its topics are deleted */
     return (seen & ~MIRROR_BIT(MIRROR_STOPPED)) == over;
 }
 
@@ -315,6 +319,7 @@ static void source_ask(struct mirror_task *task, struct asked *a) ON(NET)
                               .net = task->parts->net,
                               .name = task->name,
                               .addresses = mirror_setting(task->mirror, MIRROR_SOURCE),
+                              .generation = mirror_setting(task->mirror, MIRROR_GENERATION),
                               .cluster_id = mirror_setting(task->mirror, MIRROR_CLUSTER_ID)});
     source_send(task->source, &r, source_said, a);
 }

@@ -6,12 +6,15 @@
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/offsets.h"
 #include "broker/features/mirror/promotion/failover_points.h"
+#include "broker/features/mirror/promotion/pair.h"
 #include "broker/features/mirror/promotion/promote.h"
+#include "broker/features/mirror/promotion/sites.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 
 #define OFFSETS_MS       1000
-#define WAITING_MS       200 /* while a group waits to join */
+#define WAITING_MS       200  /* while a group waits to join */
+#define SILENT_MS        3000 /* without a whole copy of the offsets */
 #define BREATH_US        10000
 #define TOPICS_MS        5000
 #define LOOK_MS          500 /* whether this node has become the active controller */
@@ -61,18 +64,33 @@ static bool copies_groups(const struct image_resource *mirror)
            !slice_equals_text(mirror_setting(mirror, MIRROR_IS_PAUSED), "true");
 }
 
+/* A group that has arrived needs its entry no more. If it leaves again, it is copied again. */
+static void arrivals_forget(struct mirror_workers *c, const struct gate_group *groups, size_t count)
+{
+    const struct mirror_task *task = &c->offsets.task;
+    FOR_EACH (g, groups, count) {
+        if (!g->open || offsets_may_be_there(c->parts, task->img, task->name, g->id, false))
+            continue;
+        mutex_lock(&c->lock);
+        gate_forget(&c->gate, g->id);
+        mutex_unlock(&c->lock);
+    }
+}
+
 /* Returns true if a group still waits. */
 static bool offsets_round(struct mirror_workers *c, int64_t began_ms)
 {
     struct mirror_task *task = &c->offsets.task;
-    bool returned = offsets_have_returned(task), waits = false, coordinates = false;
+    bool waits = false, coordinates = false;
     size_t count;
+    if (!pair_uses_source(pair_role(task->img, task->mirror)))
+        return false;
     FOR_EACH (slot, task->img->slots, COORDINATOR_SLOTS)
         coordinates = coordinates || slot->node_id == c->parts->self->id;
     mutex_lock(&c->lock);
-    c->returned = returned;
     struct gate_group *groups = gate_list(&c->gate, began_ms, &task->arena, &count);
     mutex_unlock(&c->lock);
+    arrivals_forget(c, groups, count);
     bool *was_open = TASK_ARRAY(task, bool, count);
     for (size_t i = 0; i < count; i++)
         was_open[i] = groups[i].open;
@@ -115,16 +133,18 @@ static void groups_choose(struct mirror_workers *c, struct slice text) HOLDS(c->
         c->groups = NULL;
 }
 
-bool workers_holds_group(struct mirror_workers *c, const struct image_resource *mirror,
-                         struct slice group)
+bool workers_holds_group(struct mirror_workers *c, const struct image *img,
+                         const struct image_resource *mirror, struct slice group)
 {
-    if (!copies_groups(mirror))
+    if (!copies_groups(mirror) || !pair_uses_source(pair_role(img, mirror)))
         return false;
     mutex_lock(&c->lock);
     groups_choose(c, mirror_setting(mirror, MIRROR_GROUPS));
-    bool chosen = c->groups == NULL || regex_matches(c->groups, group), returned = c->returned;
+    bool chosen = c->groups == NULL || regex_matches(c->groups, group);
+    bool silent = clock_monotonic_ms() - c->offsets_ms > SILENT_MS;
     mutex_unlock(&c->lock);
-    if (!chosen || offsets_are_ours(c->parts, group, returned))
+    if (!chosen || !offsets_may_be_there(c->parts, img, mirror->name, group,
+                                         silent && pair_any_failed_over(img, mirror)))
         return false;
     mutex_lock(&c->lock);
     enum gate_answer answer = gate_knock(&c->gate, group, clock_monotonic_ms());
@@ -164,6 +184,25 @@ static void settings_round(struct mirror_task *task, int32_t *next)
     (void)settings_copy(task, topics + from, *next - from);
 }
 
+static void metadata_copy(struct mirror_task *task, const struct metadata_response *m,
+                          int32_t *next)
+{
+    int32_t count;
+    const struct image_topic **unpromoted =
+        task_topics(task, ~(MIRROR_BIT(MIRROR_PROMOTED) | MIRROR_BIT(MIRROR_CLOSING)), &count);
+    (void)fence_lift(task, unpromoted, count);
+    if (!task_is_over(task)) {
+        (void)acls_copy(task, &count);
+        (void)quotas_copy(task, &count);
+        (void)group_settings_copy_all(task);
+    }
+    if (!task_refresh(task))
+        return;
+    (void)topics_copy(task, m);
+    settings_round(task, next);
+    generation_adopt(task);
+}
+
 static void topics_round(struct mirror_workers *c, int32_t *next, struct buffer *point)
 {
     struct mirror_task *task = &c->topics.task;
@@ -171,20 +210,11 @@ static void topics_round(struct mirror_workers *c, int32_t *next, struct buffer 
     watch_note_promoted(task);
     const struct metadata_response *m =
         task_refresh(task) ? topics_ask(task, NULL, -1, false) : NULL;
-    if (m == NULL)
+    if (m == NULL || !task_refresh(task))
         return;
-    const struct image_topic **unpromoted =
-        task_topics(task, ~(MIRROR_BIT(MIRROR_PROMOTED) | MIRROR_BIT(MIRROR_CLOSING)), &count);
-    (void)fence_lift(task, unpromoted, count);
-    if (!task_is_over(task)) {
-        (void)acls_copy(task, &count);
-        (void)quotas_copy(task, &count);
-    }
-    if (!task_refresh(task))
-        return;
-    (void)topics_copy(task, m);
-    settings_round(task, next);
-    if (task_refresh(task))
+    if (!task_is_paused(task) && pair_uses_source(pair_role(task->img, task->mirror)))
+        metadata_copy(task, m, next);
+    if (!task_is_paused(task) && task_refresh(task))
         failover_point_advance(task, point);
     const struct mirror_progress_forgotten *forgotten = watch_promoted(task, m, &count);
     forgotten_keep(c, forgotten, count);
@@ -202,7 +232,9 @@ static void topics_run(void *arg)
         quorum_status(c->parts->quorum, &status);
         if (!status.leader && w->findings_count == 0 && c->forgotten.count == 0)
             continue;
-        bool works = begin(w) && status.leader && !task_is_paused(&w->task);
+        bool works =
+            begin(w) && status.leader &&
+            (!task_is_paused(&w->task) || pair_any_failed_over(w->task.img, w->task.mirror));
         if (works && (promote_drive(&w->task, &w->rest) || clock_monotonic_ms() < due_ms))
             continue;
         if (!works) /* another controller may store a newer one */

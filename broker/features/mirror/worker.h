@@ -26,7 +26,6 @@ struct mirror_workers {
     struct gate gate;
     struct regex *groups; /* NULL: all */
     char *groups_text;    /* of that expression; NULL: none */
-    bool returned;        /* see offsets_are_ours() */
     int64_t offsets_ms;   /* when the last whole copy began; -1: there was none */
     struct map forgotten; /* topic id -> records */
 };
@@ -38,8 +37,8 @@ void workers_end(struct mirror_workers *c);
 /* Cancels their questions, and waits for them. Not on a network thread. */
 void workers_free(struct mirror_workers *c);
 
-bool workers_holds_group(struct mirror_workers *c, const struct image_resource *mirror,
-                         struct slice group);
+bool workers_holds_group(struct mirror_workers *c, const struct image *img,
+                         const struct image_resource *mirror, struct slice group);
 /* Fills in all but the partitions. */
 void workers_report(struct mirror_workers *c, struct arena *arena,
                     struct mirror_progress_response *out);

@@ -2,6 +2,7 @@
 #include "broker/core/config/share_settings.h"
 #include "broker/core/coordinators/groups_share.h"
 #include "broker/core/requests/access.h"
+#include "broker/features/mirror/control.h"
 #include "broker/node.h"
 #include "coord/groups/heartbeat_ids.h"
 #include "coord/image/topic_rules.h"
@@ -78,6 +79,9 @@ HANDLER(share_group_heartbeat)
         if (refusal.err == ERR_NONE)
             refusal.err =
                 topic_allows(topic_kind_of_name(*name), TOPIC_READ_AS_QUEUE, &refusal.beat.message);
+    if (refusal.err == ERR_NONE && in->member_epoch == 0 &&
+        mirror_control_holds_group(req->node->subsystems.mirror, req->image, in->group_id))
+        refusal.err = ERR_COORDINATOR_LOAD_IN_PROGRESS;
     if (refusal.err != ERR_NONE) {
         replied(req, &refusal);
         return;

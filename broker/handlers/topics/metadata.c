@@ -9,6 +9,7 @@
 #include "broker/handlers/topics/topic_create.h"
 #include "broker/node.h"
 #include "broker/observe/audit/audit.h"
+#include "coord/image/image_tier.h"
 #include "coord/image/topic_rules.h"
 #include "proto/base/clock.h"
 #include "proto/base/map.h"
@@ -234,6 +235,7 @@ static void finish(struct request *req)
         struct quorum_status status;
         quorum_status(req->node->quorum, &status);
         out->cluster_id = req->image->cluster_id;
+        out->generation = in->wants_generation ? image_tier_generation(req->image) : -1;
         out->controller_id = controller_told(req, status.leader_id);
         brokers_fill(req, out);
     }

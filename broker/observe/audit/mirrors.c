@@ -11,6 +11,9 @@ AUDIT(alter_mirror)
                                              {"resume", "it was resumed"},
                                              {"promote", "a promotion was requested"},
                                              {"back", "the way back was begun"},
+                                             {"back-seal", "topics were sealed for the way back"},
+                                             {"back-undo", "topics take writes again"},
+                                             {"back-follow", "topics went back to the source"},
                                              {"delete", "it was deleted"},
                                              {"failover", "it failed over"},
                                              {"failover-consistent", "it failed over"},
@@ -19,6 +22,8 @@ AUDIT(alter_mirror)
                                              {"source-users", "users were imported"},
                                              {"users", "users were imported"}};
     const char *details = "it was changed";
+    if (memmem(in->action.data, in->action.size, "-dry-run", 8) != NULL)
+        details = "a change was tried with --dry-run";
     if (slice_equals_text(in->action, "compare"))
         return;
     for (size_t i = 0; i < ARRAY_COUNT(DETAILS); i++)

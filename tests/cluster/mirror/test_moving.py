@@ -6,6 +6,7 @@ import json
 import signal
 import socket
 import subprocess
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -462,3 +463,96 @@ def test_a_topic_follows_again_after_an_undelete_on_either_side(here, source):
         here.mirror("resume", "revived", "revived-a")
         source.send("revived-a", ["a"])
         until(lambda count=count: here.values("revived-a") == ["a"] * count)
+
+
+def read(side, name, count):
+    """Returns a member of the group `name` that has read and committed so many records."""
+    member = side.consumer(name)
+    member.subscribe([name])
+    for _ in range(count):
+        until(lambda: member.poll(0.1), 60)
+    member.commit(asynchronous=False)
+    return member
+
+
+def test_after_the_way_back_the_topics_follow_and_can_move_again(here, source):
+    source.create("twice")
+    source.send("twice", "a")
+    here.begin("twice")
+    for values in "bc", "de":
+        here.mirror("promote", "twice", "--yes", "--keep-way-back")
+        assert here.send("twice", values[0]) == []
+        here.mirror("back", "twice", "--yes")
+        assert here.send("twice", ["refused"]) == ["POLICY_VIOLATION"]
+        source.send("twice", values[1])
+        until(lambda values=values: here.values("twice")[-2:] == [*values])
+    assert here.values("twice") == source.values("twice") == [*"abcde"]
+    here.mirror("verify", "twice")
+    here.cluster.await_isr("twice", 3)
+    here.run("cluster", "verify", "twice")
+    here.mirror("delete", "twice", "--yes")
+
+
+def test_a_group_that_returns_to_the_source_is_copied_again(here, source):
+    source.create("again")
+    source.send("again", range(10))
+    here.begin("again")
+    read(here, "again", 3).close()
+    source.commit("again", "again", 4)
+    here.await_sentence("again", "at the source, and has committed 3 here")
+    member = read(source, "again", 2)
+    until(lambda: here.committed("again", "again").offset == 6)
+    member.close()
+    here.mirror("delete", "again", "--force", "--yes")
+    here.run("topic", "delete", "again", "--yes")
+    here.begin("again")
+    until(lambda: here.committed("again", "again").offset == 6)
+
+
+def test_offsets_go_back_before_a_promotion_and_are_never_lowered(here, source):
+    source.create("stay")
+    source.send("stay", range(5))
+    source.commit("stay-there", "stay", 5)
+    here.begin("stay")
+    here.commit("stay-here", "stay", 3)
+    here.mirror("back", "stay", "--yes")
+    assert source.committed("stay-here", "stay").offset == 3
+    here.mirror("promote", "stay", "--yes", "--keep-way-back")
+    here.send("stay", range(5))
+    source.commit("stay-there", "stay", 10)  # as after back --follow
+    here.mirror("back", "stay", "--yes")
+    assert source.committed("stay-there", "stay").offset == 10
+
+
+def test_a_limit_on_timestamps_is_found_before_anything_is_sent(here, source):
+    source.create("aged")
+    limit = next(name for it in ("before", "difference")
+                 if (name := f"message.timestamp.{it}.max.ms") in source.settings("aged"))
+    here.begin("aged")
+    here.mirror("promote", "aged", "--yes", "--keep-way-back")
+    producer = here.transactional("aged-id")
+    moves.begin(producer, "aged", "new")
+    producer.produce("aged", "old", timestamp=int(time.time() - 7200) * 1000)
+    producer.commit_transaction(60)
+    source.set("aged", limit, "3600000")
+    until(lambda: source.settings("aged")[limit] == "3600000")
+    said = here.mirror("back", "aged", "--yes", status=1)
+    assert "nothing was sent" in said and f"{limit}=3600000" in said
+    assert here.send("aged", ["later"]) == []
+    source.set("aged", limit, moves.YEAR_MS)
+    until(lambda: "would get 4 offsets" in here.mirror("back", "aged", "--dry-run", status=None))
+
+
+@pytest.mark.skipif(moves.SOURCE not in ("millrace", "kafka"), reason="it has no share groups")
+def test_a_queue_moves_here_and_back(here, source):
+    source.create("jobs")
+    for value in range(6):
+        source.send("jobs", [value])
+    source.run("config", "set", "group", "jobs", "share.auto.offset.reset=earliest")
+    assert source.work("jobs", "jobs", 2) == ["0", "1"]
+    here.begin("jobs")
+    here.mirror("promote", "jobs", "--yes", "--keep-way-back")
+    assert here.group_settings("jobs")["share.auto.offset.reset"] == "earliest"
+    assert here.work("jobs", "jobs", 2) == ["2", "3"]
+    here.mirror("back", "jobs", "--yes")
+    assert source.work("jobs", "jobs", 2) == ["4", "5"]

@@ -147,6 +147,7 @@ def test_a_copy_stops_if_its_source_loses_what_the_store_has(make_cluster, sites
     west.tier.await_only_in_store("cut", 20)
     backups.restore(east.cluster, {1: tmp_path / "backup"})
     east.send("cut", ["other"] * 15)
+    west.run("mirror", "resume", "cut", "--cut", "--yes")
     west.await_sentence("cut", "records in the store cannot be cut")
     assert west.values("cut") == VALUES
 

@@ -35,6 +35,23 @@ bool settings_copy(struct mirror_task *task, const struct image_topic **topics, 
 
 bool acls_copy(struct mirror_task *task, int32_t *count);
 bool quotas_copy(struct mirror_task *task, int32_t *count);
+/* From now on all ACLs and quotas here count as copies, and so follow the source. */
+void access_hand_over(struct mirror_task *task);
+
+/* --- tier_settings.c --- */
+
+#define TIER_SETTINGS 6
+/* Appends those of a new topic to its others, which have room for TIER_SETTINGS more. */
+void tier_settings_add(struct mirror_task *task, const struct describe_configs_result *source,
+                       struct image_config *configs, int32_t *count);
+void tier_settings_follow(struct mirror_task *task, const struct image_topic *topic,
+                          const struct describe_configs_result *source);
+
+/* --- group_settings.c --- */
+
+bool group_settings_copy(struct mirror_task *task, const struct slice *groups, int32_t count);
+bool group_settings_copy_all(struct mirror_task *task);
+void group_settings_hand_over(struct mirror_task *task);
 
 /* --- users.c --- */
 

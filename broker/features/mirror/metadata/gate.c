@@ -42,24 +42,28 @@ void gate_open(struct gate *g, struct slice id, int64_t now_ms)
         *entry = (struct entry){.open = true, .first_ms = entry->first_ms, .last_ms = now_ms};
 }
 
+void gate_forget(struct gate *g, struct slice id)
+{
+    g->bytes -= id.size + ENTRY_OVERHEAD;
+    free(map_remove(&g->groups, id));
+}
+
 struct gate_group *gate_list(struct gate *g, int64_t now_ms, struct arena *arena, size_t *count)
 {
     struct gate_group *all = arena_need(arena, sizeof(*all) * (g->groups.count + 1));
     size_t found = 0;
     MAP_FOR_EACH (it, &g->groups) {
         const struct entry *entry = it->value;
-        all[found++] =
-            (struct gate_group){arena_copy(arena, it->key), entry->open, now_ms - entry->first_ms};
+        all[found++] = (struct gate_group){arena_copy(arena, it->key), entry->open,
+                                           now_ms - entry->first_ms, NULL};
     }
     *count = 0;
     FOR_EACH (group, all, found) {
         const struct entry *entry = map_find(&g->groups, group->id);
-        if (now_ms - entry->last_ms < KEPT_MS) {
+        if (now_ms - entry->last_ms < KEPT_MS)
             all[(*count)++] = *group;
-            continue;
-        }
-        g->bytes -= group->id.size + ENTRY_OVERHEAD;
-        free(map_remove(&g->groups, group->id));
+        else
+            gate_forget(g, group->id);
     }
     return all;
 }

@@ -20,6 +20,7 @@ struct gate_group {
     struct slice id;
     bool open;
     int64_t waited_ms;
+    const char *held; /* why its queues are not ready; NULL: they are */
 };
 
 enum gate_answer { GATE_OPEN, GATE_WAIT, GATE_FIRST_WAIT };
@@ -27,5 +28,6 @@ enum gate_answer { GATE_OPEN, GATE_WAIT, GATE_FIRST_WAIT };
 void gate_deinit(struct gate *g);
 enum gate_answer gate_knock(struct gate *g, struct slice id, int64_t now_ms);
 void gate_open(struct gate *g, struct slice id, int64_t now_ms);
+void gate_forget(struct gate *g, struct slice id); /* it must have an entry */
 /* Drops expired entries, and copies the others to the arena. */
 struct gate_group *gate_list(struct gate *g, int64_t now_ms, struct arena *arena, size_t *count);

@@ -2,16 +2,21 @@
  * See offsets.h. Each broker of the source lists its groups, and is then asked for their offsets.
  * So the offsets of a group that was listed as empty are its last ones.
  *
- * A copied offset is marked, and the mirror replaces only marked ones. It is never above the high
- * watermark here, because a consumer would start anew. Its leader epoch is below ours, because a
- * consumer would wait for ever.
+ * A copied offset is marked, and follows the source. takes() decides on others. It is never above
+ * the high watermark here, because a consumer would start anew. Its leader epoch is below ours,
+ * because a consumer would wait for ever.
  */
 #include "broker/features/mirror/metadata/offsets.h"
 
 #include "broker/core/coordinators/groups.h"
 #include "broker/features/mirror/bounds.h"
 #include "broker/features/mirror/metadata/copy.h"
+#include "broker/features/mirror/metadata/queue_starts.h"
 #include "broker/features/mirror/progress.h"
+#include "broker/features/mirror/promotion/pair.h"
+#include "coord/image/image_shares.h"
+#include "coord/image/level.h"
+#include "coord/metadata/metadata.h"
 #include "proto/base/order.h"
 
 #define COPIED         (-2) /* this expire_time_ms marks an offset that a mirror has copied */
@@ -22,6 +27,7 @@ struct row {
     const struct image_topic *topic;
     const struct offset_fetch_group_partition *there;
     int64_t here; /* -1: none */
+    bool is_own;  /* a client has committed it here */
 };
 
 struct found {
@@ -33,20 +39,21 @@ struct found {
     bool reads_ours, reads_others, unsettled, doubtful;
     struct row *changed;
     int32_t changed_count;
+    struct copy_offsets written;
 };
 
 struct round {
     struct mirror_task *task;
-    bool everyone, whole, returned;
+    bool everyone, whole, reached;
+    VEC(struct source_queue) queues;
     VEC(struct found) groups;
-    struct groups_seen seen;
 };
 
 bool offsets_have_returned(struct mirror_task *task)
 {
     FOR_EACH (topic, task->img->topics, task->img->topics_count)
         if (task_owns(task, *topic) && topic_is_mirrored(*topic) &&
-            topic_mirror_partition(*topic, 0).cuts)
+            topic_mirror_partition(*topic, 0).own_epoch > 0)
             return true;
     return false;
 }
@@ -62,6 +69,37 @@ bool offsets_are_ours(const struct services *parts, struct slice group, bool ret
         quorum_read_group(parts->quorum, group, &arena, &state) < 0 || !slice_is_null(state);
     arena_deinit(&arena);
     return ours;
+}
+
+enum { HAS_COPIED = 1, HAS_OWN = 2 };
+
+/* What the group has of the topics that follow this mirror. */
+static int offsets_kinds(const struct services *parts, const struct image *img, struct slice mirror,
+                         struct slice group)
+{
+    struct arena arena = {0};
+    struct committed_offset *rows = NULL;
+    int count = 0, kinds = 0;
+    bool read = quorum_read_offsets(parts->quorum, group, &arena, &rows, &count) == 0;
+    FOR_EACH (row, rows, read ? count : 0) {
+        const struct image_topic *topic = image_find_topic(img, row->topic);
+        if (topic_is_mirrored(topic) && slice_equal(topic->mirror->name, mirror))
+            kinds |= row->expire_time_ms == COPIED ? HAS_COPIED : HAS_OWN;
+    }
+    arena_deinit(&arena);
+    return read ? kinds : HAS_COPIED;
+}
+
+bool offsets_may_be_there(const struct services *parts, const struct image *img,
+                          struct slice mirror, struct slice group, bool only_copied)
+{
+    if (groups_stored_members(parts->groups, group) > 0)
+        return false;
+    if (queue_follows(parts, img, mirror, group))
+        return true;
+    if (offsets_are_ours(parts, group, false))
+        return offsets_kinds(parts, img, mirror, group) == HAS_COPIED;
+    return !only_copied || (offsets_kinds(parts, img, mirror, group) & HAS_COPIED) != 0;
 }
 
 /* --- Reading the source --- */
@@ -82,11 +120,12 @@ static void listed_take(struct round *r, int32_t broker, const struct list_group
         bool shares = slice_equals_text(it->protocol_type, "share");
         if (!is_chosen(r, it->group_id))
             continue;
-        r->seen.share_groups += shares;
         struct found group = {it->group_id, broker, .listed = true,
                               .waiting = map_find(gate, it->group_id),
                               .has_members = !slice_equals_text(it->group_state, "Empty") &&
                                              !slice_equals_text(it->group_state, "Dead")};
+        if (shares)
+            vec_push(&r->queues, ((struct source_queue){group.id, broker, group.has_members}));
         if (!shares && (group.waiting == NULL || !group.waiting->open))
             vec_push(&r->groups, group);
     }
@@ -100,9 +139,13 @@ static void unlisted_add(struct round *r, struct map *gate)
                                               TASK_ARRAY(task, struct slice, gate->count)};
     FOR_EACH (group, r->groups.items, r->groups.count)
         map_remove(gate, group->id);
+    FOR_EACH (queue, r->queues.items, r->queues.count)
+        map_remove(gate, queue->id);
     MAP_FOR_EACH (entry, gate) {
         const struct gate_group *waiting = entry->value;
-        if (!waiting->open)
+        int queues;
+        (void)image_shares_of(task->img, waiting->id, &queues);
+        if (!waiting->open && queues == 0)
             in.coordinator_keys[in.coordinator_keys_count++] = waiting->id;
     }
     const struct find_coordinator_response *out =
@@ -152,7 +195,7 @@ static void source_read(struct round *r, struct gate_group *waiting, size_t coun
     struct mirror_task *task = r->task;
     struct map gate = {0};
     const struct metadata_response *m = topics_ask(task, NULL, 0, false);
-    r->whole = m != NULL;
+    r->whole = r->reached = m != NULL;
     if (m == NULL)
         return;
     FOR_EACH (it, waiting, count)
@@ -178,19 +221,47 @@ static void source_read(struct round *r, struct gate_group *waiting, size_t coun
 
 ORDER_BY_TWO(row_order, struct committed_offset, topic, partition)
 
-/* An offset that a client has committed here stays. Only if the topic has returned to follow, the
- * source's later one replaces it. */
 static bool differs(const struct row *row, const struct committed_offset *here)
 {
-    const struct offset_fetch_group_partition *there = row->there;
-    if (!topic_is_mirrored(row->topic) && topic_mirror_partition(row->topic, 0).cuts)
-        return false; /* it went back to a consistent point, with its offsets */
-    if (here == NULL)
-        return true;
-    if (here->expire_time_ms != COPIED)
-        return topic_is_mirrored(row->topic) && topic_mirror_partition(row->topic, 0).cuts &&
-               there->committed_offset > here->offset;
-    return there->committed_offset != here->offset || !slice_equal(there->metadata, here->metadata);
+    return here == NULL || row->there->committed_offset != here->offset ||
+           (!row->is_own && !slice_equal(row->there->metadata, here->metadata));
+}
+
+/* For a group without members here. What a client has committed here stays, unless the group reads
+ * on at the source: it has members there, or the topic has returned to follow. */
+static bool takes(const struct found *g, const struct row *row, bool had_members)
+{
+    bool follows = topic_is_mirrored(row->topic);
+    if (!row->is_own)
+        return follows || row->here >= 0 || !had_members;
+    return follows && row->there->committed_offset > row->here &&
+           (g->has_members || topic_mirror_partition(row->topic, 0).own_epoch > 0);
+}
+
+/* Keeps the changed offsets that are to be copied, and reports those that matter otherwise. */
+static void changes_choose(struct mirror_task *task, struct found *g)
+{
+    bool members = groups_stored_members(task->parts->groups, g->id) > 0;
+    bool had_members = offsets_are_ours(task->parts, g->id, false);
+    int32_t kept = 0;
+    FOR_EACH (row, g->changed, members ? 0 : g->changed_count) {
+        if (takes(g, row, had_members))
+            g->changed[kept++] = *row;
+        else if (topic_is_mirrored(row->topic) && row->there->committed_offset > row->here)
+            task_problem(task,
+                         "Group " SLICE_FMT " has offset %lld of topic " SLICE_FMT
+                         ", partition %d, at the source, and has committed %lld here. To take the "
+                         "source's, delete the group here.",
+                         SLICE_ARG(g->id), (long long)row->there->committed_offset,
+                         SLICE_ARG(row->topic->name), row->there->partition_index,
+                         (long long)row->here);
+    }
+    if (g->has_members && had_members && (members || kept < g->changed_count))
+        task_problem(task,
+                     "Group " SLICE_FMT " has members at the source, and has had members "
+                     "here. Its offsets are not copied, unless it is deleted here.",
+                     SLICE_ARG(g->id));
+    g->changed_count = kept;
 }
 
 static void topic_compare(struct mirror_task *task, struct found *g,
@@ -198,7 +269,7 @@ static void topic_compare(struct mirror_task *task, struct found *g,
                           const struct committed_offset *rows, int count)
 {
     const struct image_topic *topic = image_find_topic(task->img, t->name);
-    bool owned = task_owns(task, topic);
+    bool owned = task_owns(task, topic) && pair_copies_offsets(topic);
     g->reads_ours = g->reads_ours || owned;
     g->reads_others = g->reads_others || !owned;
     g->doubtful = g->doubtful || (topic == NULL && topics_choose(task, t->name));
@@ -206,7 +277,8 @@ static void topic_compare(struct mirror_task *task, struct found *g,
         struct committed_offset key = {.topic = t->name, .partition = p->partition_index};
         const struct committed_offset *here =
             count > 0 ? bsearch(&key, rows, (size_t)count, sizeof(*rows), row_order) : NULL;
-        struct row row = {topic, p, here != NULL ? here->offset : -1};
+        struct row row = {topic, p, here != NULL ? here->offset : -1,
+                          here != NULL && here->expire_time_ms != COPIED};
         if (p->error_code != ERR_NONE)
             g->unsettled = true; /* a transaction is open */
         else if (image_find_partition(topic, p->partition_index) == NULL)
@@ -222,7 +294,7 @@ static void group_compare(struct round *r, struct found *g)
     struct committed_offset *rows;
     int count;
     int32_t size = 0;
-    if (g->offsets == NULL)
+    if (g->offsets == NULL || !is_chosen(r, g->id))
         return;
     if (quorum_read_offsets(task->parts->quorum, g->id, &task->arena, &rows, &count) < 0) {
         g->offsets = NULL;
@@ -236,15 +308,8 @@ static void group_compare(struct round *r, struct found *g)
     g->changed = TASK_ARRAY(task, struct row, size);
     FOR_EACH (t, g->offsets->topics, g->offsets->topics_count)
         topic_compare(task, g, t, rows, count);
-    bool active = g->has_members && g->reads_ours;
-    if ((g->changed_count > 0 || active) && offsets_are_ours(task->parts, g->id, r->returned)) {
-        g->changed_count = 0;
-        if (active)
-            task_problem(task,
-                         "Group " SLICE_FMT " has members at the source, and has had members "
-                         "here. Its offsets are not copied, unless it is deleted here.",
-                         SLICE_ARG(g->id));
-    }
+    if (g->changed_count > 0 || (g->has_members && g->reads_ours))
+        changes_choose(task, g);
 }
 
 /* Gathers the watermarks of the topics that have a changed offset. */
@@ -269,8 +334,11 @@ static void watermarks_read(struct round *r, struct progress *progress)
 /* The offset that this cluster can take from the source; -1: not known. */
 static int64_t offset_of(const struct row *row, const struct mirror_progress_partition *p)
 {
-    return bounds_group_offset(row->topic, row->there->partition_index,
-                               row->there->committed_offset, p != NULL ? p->high_watermark : -1);
+    int32_t index = row->there->partition_index;
+    bool current = p != NULL && (p->leader_epoch < 0 || /* an older broker does not tell */
+                                 p->leader_epoch == row->topic->partitions[index].leader_epoch);
+    return bounds_group_offset(row->topic, index, row->there->committed_offset,
+                               current ? p->high_watermark : -1);
 }
 
 /* --- Writing --- */
@@ -307,21 +375,11 @@ static void group_write(struct round *r, struct found *g, const struct progress 
     }
     if (c.offsets_count == 0)
         return;
-    task_submit(task, COMMAND(commit_offsets, &c), "copy the offsets of group", g->id);
-}
-
-static bool has_following_offsets(struct mirror_task *task, struct slice id)
-{
-    struct committed_offset *rows;
-    int count;
-    if (quorum_read_offsets(task->parts->quorum, id, &task->arena, &rows, &count) < 0)
-        return true;
-    FOR_EACH (row, rows, count) {
-        const struct image_topic *topic = image_find_topic(task->img, row->topic);
-        if (row->expire_time_ms == COPIED && task_owns(task, topic) && topic_is_mirrored(topic))
-            return true;
-    }
-    return false;
+    g->written = (struct copy_offsets){c, metadata_offsets_epochs(task->img, &c)};
+    if (level_of(task->img) >= LEVEL_PAIRS)
+        task_submit(task, COMMAND(copy_offsets, &g->written), "copy the offsets of group", g->id);
+    else
+        task_submit(task, COMMAND(commit_offsets, &c), "copy the offsets of group", g->id);
 }
 
 /* Returns why the group has to wait, or NULL. A source that does not answer holds up only the
@@ -329,9 +387,12 @@ static bool has_following_offsets(struct mirror_task *task, struct slice id)
 static const char *wait_reason(struct mirror_task *task, const struct gate_group *waiting,
                                const struct found *g)
 {
+    if (waiting->held != NULL)
+        return waiting->held;
     if (g == NULL || g->offsets == NULL)
-        return has_following_offsets(task, waiting->id) ? "the source does not give its offsets"
-                                                        : NULL;
+        return (offsets_kinds(task->parts, task->img, task->name, waiting->id) & HAS_COPIED) != 0
+                   ? "the source does not give its offsets"
+                   : NULL;
     if (g->has_members && (g->reads_ours || !g->reads_others))
         return "it has members at the source";
     if (!g->listed && g->reads_ours && waiting->waited_ms < PATIENCE_MS)
@@ -358,48 +419,79 @@ static void gate_decide(struct round *r, struct gate_group *waiting, size_t coun
 
 bool offsets_copy(struct mirror_task *task, struct gate_group *waiting, size_t count)
 {
-    struct round r = {.task = task, .returned = offsets_have_returned(task)};
+    struct round r = {.task = task};
     struct progress progress;
     source_read(&r, waiting, count);
+    (void)task_refresh(task); /* a failover does not wait for this round */
     watermarks_read(&r, &progress);
     FOR_EACH (g, r.groups.items, r.groups.count)
         group_write(&r, g, &progress);
-    bool written = task_wait(task);
+    struct queues_round queues = {r.queues.items, r.queues.count, waiting, count, r.reached};
+    bool written = task_wait(task) && task_refresh(task);
+    FOR_EACH (g, r.groups.items, r.groups.count)
+        written =
+            written && metadata_offsets_epochs(task->img, &g->written.commit) == g->written.epochs;
+    r.whole = queue_starts_copy(task, &queues) && r.whole;
     if (written)
         gate_decide(&r, waiting, count);
     progress_deinit(&progress);
     vec_deinit(&r.groups);
+    vec_deinit(&r.queues);
     return r.whole && written;
 }
 
-bool offsets_compare(struct mirror_task *task, bool (*between)(struct mirror_task *task),
-                     struct groups_seen *seen)
+struct handing {
+    struct map topics, groups;
+};
+
+static void reader_note(void *arg, struct slice group, const struct committed_offset *o)
 {
-    struct round r = {.task = task, .everyone = true, .returned = offsets_have_returned(task)};
-    struct progress progress = {0};
+    struct handing *h = arg;
+    if (map_find(&h->topics, o->topic) != NULL)
+        map_put(&h->groups, group, h);
+}
+
+static bool group_hand_over(struct mirror_task *task, const struct map *topics, struct slice id)
+{
+    struct committed_offset *rows;
+    int count, slot = image_slot_of(id);
+    if (quorum_read_offsets(task->parts->quorum, id, &task->arena, &rows, &count) < 0)
+        return false;
+    struct commit_offsets c = {slot, task->img->slots[slot].epoch, id,
+                               TASK_ARRAY(task, struct command_offset, count), 0};
+    FOR_EACH (o, rows, count) /* their leader epochs may be cut */
+        if (o->expire_time_ms != COPIED && map_find(topics, o->topic) != NULL)
+            c.offsets[c.offsets_count++] = (struct command_offset){
+                o->topic, o->partition, o->offset, -1, o->metadata, o->commit_time_ms, COPIED};
+    if (c.offsets_count > 0)
+        task_submit(task, COMMAND(commit_offsets, &c), "hand over the offsets of group", id);
+    return true;
+}
+
+bool offsets_hand_over(struct mirror_task *task, const struct image_topic **topics, int32_t count)
+{
+    struct handing h = {0};
+    FOR_EACH (topic, topics, task_copies(task, "groups") ? count : 0)
+        map_put(&h.topics, (*topic)->name, &h);
+    bool read = quorum_each_offset(task->parts->quorum, reader_note, &h) == 0;
+    MAP_FOR_EACH (entry, &h.groups)
+        if (read && (task->groups == NULL || regex_matches(task->groups, entry->key)))
+            read = group_hand_over(task, &h.topics, entry->key);
+    map_deinit(&h.topics);
+    map_deinit(&h.groups);
+    return task_wait(task) &&
+           (read || task_problem(task, "The offsets of the groups cannot be read."));
+}
+
+bool offsets_count(struct mirror_task *task, struct groups_seen *seen)
+{
+    struct round r = {.task = task, .everyone = true};
     if (task_copies(task, "groups"))
         source_read(&r, NULL, 0);
-    if (between != NULL && r.groups.count > 0) {
-        (void)between(task);
-        watermarks_read(&r, &progress);
-    }
-    FOR_EACH (g, r.groups.items, r.groups.count) {
-        r.seen.groups++;
-        r.seen.with_members += g->has_members;
-        FOR_EACH (row, g->changed, g->changed_count) {
-            int32_t index = row->there->partition_index;
-            int64_t offset = offset_of(row, progress_find(&progress, row->topic->id, index));
-            if (row->here >= offset || (g->has_members && row->here >= 0))
-                continue;
-            r.whole = task_problem(task,
-                                   "Group " SLICE_FMT " has offset %lld of topic " SLICE_FMT
-                                   ", partition %d, at the source, and %lld here.",
-                                   SLICE_ARG(g->id), (long long)row->there->committed_offset,
-                                   SLICE_ARG(row->topic->name), index, (long long)row->here);
-        }
-    }
-    *seen = r.seen;
-    progress_deinit(&progress);
+    *seen = (struct groups_seen){(int32_t)r.groups.count, 0, (int32_t)r.queues.count};
+    FOR_EACH (g, r.groups.items, r.groups.count)
+        seen->with_members += g->has_members;
     vec_deinit(&r.groups);
+    vec_deinit(&r.queues);
     return r.whole;
 }

@@ -11,12 +11,17 @@ bool offsets_copy(struct mirror_task *task, struct gate_group *waiting, size_t c
 struct groups_seen {
     int32_t groups, with_members, share_groups;
 };
-/* Reads all groups. Those that have a lower offset here are a problem, also after `between` was
- * called. `between` may be NULL: then nothing is compared. */
-bool offsets_compare(struct mirror_task *task, bool (*between)(struct mirror_task *task),
-                     struct groups_seen *seen);
+/* Reads all groups of the source, for `mirror check`. */
+bool offsets_count(struct mirror_task *task, struct groups_seen *seen);
 
 /* Whether the group has had members here, so that the mirror leaves it alone. `returned`: topics of
  * the mirror were this cluster's own before, and so were their groups. */
 bool offsets_are_ours(const struct services *parts, struct slice group, bool returned);
 bool offsets_have_returned(struct mirror_task *task);
+
+/* Whether a member of this group has to wait at the gate. With `only_copied`, just a group that has
+ * copied offsets of following topics does. Any thread. */
+bool offsets_may_be_there(const struct services *parts, const struct image *img,
+                          struct slice mirror, struct slice group, bool only_copied);
+/* From now on the offsets that were committed here for these topics count as copies. */
+bool offsets_hand_over(struct mirror_task *task, const struct image_topic **topics, int32_t count);

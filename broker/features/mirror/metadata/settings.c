@@ -10,7 +10,8 @@
 #define TOPICS_AT_ONCE 200
 #define RESOURCE_TOPIC 2
 
-/* Beginnings of the settings that belong to a cluster, and not to a topic's records. */
+/* Beginnings of the settings that belong to a cluster, and not to a topic's records. Those of the
+ * tier have rules of their own: tier_settings.c. */
 static const char *const OWN[] = {"min.insync.replicas",    "leader.replication.",
                                   "follower.replication.",  "remote.",
                                   "local.retention.",       "write.caching",
@@ -105,7 +106,8 @@ struct image_config *settings_wanted(struct mirror_task *task, const struct imag
     /* Before Kafka 3.6, one setting was the limit in both directions. */
     static const char *const LIMITS[] = {"message.timestamp.before.max.ms",
                                          "message.timestamp.after.max.ms"};
-    struct image_config *wanted = TASK_ARRAY(task, struct image_config, source->configs_count * 2);
+    struct image_config *wanted =
+        TASK_ARRAY(task, struct image_config, source->configs_count * 2 + TIER_SETTINGS);
     *count = 0;
     FOR_EACH (given, source->configs, source->configs_count) {
         bool former = slice_equals_text(given->name, "message.timestamp.difference.max.ms");
@@ -116,6 +118,8 @@ struct image_config *settings_wanted(struct mirror_task *task, const struct imag
                 wanted[(*count)++] = (struct image_config){it.name, it.value};
         }
     }
+    if (topic == NULL)
+        tier_settings_add(task, source, wanted, count);
     return wanted;
 }
 
@@ -128,6 +132,7 @@ static void topic_follow(struct mirror_task *task, const struct image_topic *top
     struct image_config *wanted = settings_wanted(task, topic, source, &count);
     struct alter_configs c = {topic->name,
                               .ops = TASK_ARRAY(task, struct command_config_op, count)};
+    tier_settings_follow(task, topic, source);
     FOR_EACH (it, wanted, count) {
         if (keeps && begins_with_any(it->name, (const char *[]){"retention."}, 1))
             continue;

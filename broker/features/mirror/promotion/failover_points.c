@@ -6,10 +6,12 @@
 
 #include "broker/core/config/topic_settings.h"
 #include "broker/features/mirror/metadata/offsets.h"
+#include "broker/features/mirror/metadata/queue_starts.h"
 #include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/promotion/sites.h"
 #include "coord/image/image_tier.h"
+#include "coord/image/level.h"
 #include "coord/quorum/quorum_mirrors.h"
 #include "proto/base/clock.h"
 
@@ -49,7 +51,7 @@ static void holds_move(struct mirror_task *task, const struct mirror_facts_respo
     FOR_EACH (t, point->topics, point->topics_count) {
         const struct image_topic *topic = image_find_topic_by_id(task->img, t->topic_id);
         int64_t *offsets = TASK_ARRAY(task, int64_t, t->partitions_count);
-        if (!topic_is_mirrored(topic))
+        if (!topic_is_mirrored(topic) || t->state == MIRROR_STOPPED)
             continue;
         for (int32_t i = 0; i < t->partitions_count; i++)
             offsets[i] = t->partitions[i].end_offset;
@@ -80,11 +82,89 @@ static void store(struct mirror_task *task, struct slice value)
     task_submit(task, &command, "store a consistent point of mirror", task->name);
 }
 
+static void point_encode(const struct mirror_facts_response *point, struct buffer *out)
+{
+    struct wire_writer w;
+    wire_writer_init(&w, out);
+    api_find(API_MIRROR_FACTS)->response.encode(&w, 0, point);
+    wire_writer_deinit(&w);
+}
+
+static const struct mirror_facts_response *stored_read(struct mirror_task *task)
+{
+    struct slice bytes;
+    int err = quorum_read_mirror_point(task->parts->quorum, task->name, &task->arena, &bytes);
+    return err == 0 && bytes.size > 0 ? point_decode(task, bytes) : NULL;
+}
+
+static bool is_left_out(const struct image *img, const struct image_topic *topic)
+{
+    return level_of(img) >= LEVEL_PAIRS && topic_mirror_state(topic) == MIRROR_STOPPED &&
+           !slice_equal(topic->mirror->reason, POINT_REASON);
+}
+
+static const struct mirror_facts_response *point_new(struct mirror_task *task,
+                                                     const struct image_topic **topics,
+                                                     int32_t count)
+{
+    int32_t copying, queues_count;
+    const struct image_topic **taken = task_topics(task, MIRROR_COPYING, &copying);
+    struct mirror_facts_topic *all = mirror_facts_topic_array(&task->arena, count);
+    struct mirror_facts_queue *queues = queue_starts_list(task, &queues_count);
+    struct mirror_facts_response *point = failover_point_take(task, taken, copying);
+    if (point == NULL)
+        return NULL;
+    point->topics = memcpy(all, point->topics, sizeof(*all) * (size_t)copying);
+    FOR_EACH (topic, topics, count) {
+        if (!is_left_out(task->img, *topic))
+            continue;
+        all[point->topics_count].topic_id = (*topic)->id;
+        all[point->topics_count++].state = MIRROR_STOPPED;
+    }
+    point->taken_ms = self_wall_ms(task->parts->self);
+    point->queues = queues;
+    point->queues_count = queues_count;
+    return point;
+}
+
+/* Returns a newer point whose records are all here, or NULL. */
+static const struct mirror_facts_response *point_next(struct mirror_task *task,
+                                                      const struct image_topic **topics,
+                                                      int32_t count, struct buffer *waiting)
+{
+    FOR_EACH (topic, topics, count) {
+        enum mirror_state state = topic_mirror_state(*topic);
+        if ((MIRROR_BIT(state) & MIRROR_COPYING) != 0 || is_left_out(task->img, *topic))
+            continue;
+        task_problem(task, "There is no newer consistent point while topic " SLICE_FMT " is %s.",
+                     SLICE_ARG((*topic)->name), mirror_state_name(state));
+        return NULL;
+    }
+    const struct mirror_facts_response *point =
+        waiting->size > 0 ? point_decode(task, buffer_slice(waiting)) : NULL;
+    for (int32_t i = 0; point != NULL && i < point->topics_count; i++)
+        if (point->topics[i].partitions_count > 0 &&
+            is_left_out(task->img, image_find_topic_by_id(task->img, point->topics[i].topic_id)))
+            point = NULL; /* its records may never come */
+    buffer_deinit(waiting);
+    point = point != NULL ? point : point_new(task, topics, count);
+    if (point != NULL)
+        first_holds_move(task, point);
+    for (int64_t end_ms = clock_monotonic_ms() + ARRIVAL_MS;
+         point != NULL && !has_arrived(task, point, topics, count); usleep(POLL_US)) {
+        if (clock_monotonic_ms() > end_ms) {
+            point_encode(point, waiting);
+            return NULL;
+        }
+    }
+    return point;
+}
+
+/* A point that stays is stored again, too. So a failover knows for how long the source went on. */
 void failover_point_advance(struct mirror_task *task, struct buffer *waiting)
 {
-    int32_t count, copying;
-    const struct image_topic **topics = task_topics(
-        task, MIRROR_COPYING | MIRROR_BIT(MIRROR_PAUSED) | MIRROR_BIT(MIRROR_STOPPED), &count);
+    int32_t count;
+    const struct image_topic **topics = task_topics(task, PAIR_FOLLOWS, &count);
     if (slice_is_null(mirror_setting(task->mirror, MIRROR_CONSISTENT)) || count == 0) {
         FOR_EACH (topic, topics, count)
             watch_hold(task, *topic, NULL, 0);
@@ -93,43 +173,40 @@ void failover_point_advance(struct mirror_task *task, struct buffer *waiting)
         buffer_deinit(waiting);
         return;
     }
-    (void)task_topics(task, MIRROR_COPYING, &copying);
-    if (copying < count) {
-        task_problem(task,
-                     "There is no newer consistent point while a topic is paused or stopped.");
-        return;
-    }
-    const struct mirror_facts_response *point = waiting->size > 0
-                                                    ? point_decode(task, buffer_slice(waiting))
-                                                    : failover_point_take(task, topics, count);
-    struct wire_writer w;
+    int64_t heard_ms = self_wall_ms(task->parts->self);
+    const struct mirror_facts_response *next = point_next(task, topics, count, waiting);
+    const struct mirror_facts_response *point = next != NULL ? next : stored_read(task);
     if (point == NULL)
         return;
-    if (waiting->size == 0) {
-        wire_writer_init(&w, waiting);
-        api_find(API_MIRROR_FACTS)->response.encode(&w, 0, point);
-        wire_writer_deinit(&w);
-    }
-    first_holds_move(task, point);
-    for (int64_t end_ms = clock_monotonic_ms() + ARRIVAL_MS;
-         !has_arrived(task, point, topics, count); usleep(POLL_US))
-        if (clock_monotonic_ms() > end_ms)
-            return;
-    store(task, buffer_slice(waiting));
-    if (task_wait(task))
-        holds_move(task, point);
+    struct mirror_facts_response stamped = *point;
+    struct buffer bytes = {0};
+    stamped.taken_ms = point->taken_ms > 0 ? point->taken_ms : heard_ms;
+    stamped.heard_ms = MAX(heard_ms, stamped.taken_ms);
+    point_encode(&stamped, &bytes);
+    store(task, buffer_slice(&bytes));
+    buffer_deinit(&bytes);
+    if (task_wait(task) && next != NULL && task_refresh(task))
+        holds_move(task, next);
     (void)task_wait(task);
-    buffer_deinit(waiting);
+}
+
+void failover_point_tell(struct mirror_task *task)
+{
+    if (slice_is_null(mirror_setting(task->mirror, MIRROR_CONSISTENT)))
+        return;
+    const struct mirror_facts_response *point = stored_read(task);
+    if (point == NULL)
+        task_note(task, "There is no failover point yet.");
+    else if (point->taken_ms > 0)
+        task_note(task, "The failover point is %.1f s old.",
+                  (double)MAX(self_wall_ms(task->parts->self) - point->taken_ms, 0) / 1000);
 }
 
 /* --- Going back to the point --- */
 
 const struct mirror_facts_response *failover_point_read(struct mirror_task *task)
 {
-    struct slice bytes;
-    int err = quorum_read_mirror_point(task->parts->quorum, task->name, &task->arena, &bytes);
-    const struct mirror_facts_response *point =
-        err == 0 && bytes.size > 0 ? point_decode(task, bytes) : NULL;
+    const struct mirror_facts_response *point = stored_read(task);
     if (point == NULL)
         task_problem(task,
                      "Mirror " SLICE_FMT
@@ -150,7 +227,8 @@ struct command_mirrored *failover_point_cuts(struct mirror_task *task,
         map_put(&by_id, MAP_KEY(t->topic_id), t);
     for (int32_t at = 0; at < count; at++) {
         const struct mirror_facts_topic *t = map_find(&by_id, MAP_KEY(topics[at]->id));
-        int32_t partitions = topics[at]->partitions_count;
+        int32_t partitions =
+            t != NULL && t->state == MIRROR_STOPPED ? 0 : topics[at]->partitions_count;
         all[at] = (struct command_mirrored){
             topics[at]->id, .ends = TASK_ARRAY(task, struct command_mirror_end, partitions),
             .ends_count = partitions};

@@ -10,20 +10,21 @@
  *   3. It reads the batches between both ends. A partition is cut before the first commit that was
  *      decided after the moment. Earlier commits behind that cut are noted, and written again.
  *
+ * A topic that is stopped is left out. The point names it with that state, and without partitions.
  * Compaction stops at the stored point, because it must not count on records that may be cut.
  */
 #pragma once
 
 #include "broker/features/mirror/task.h"
 
-#define POINT_REASON SLICE("a failover to a consistent point")
-
 /* One round. `waiting` is a point whose records were not all here in the round before. */
 void failover_point_advance(struct mirror_task *task, struct buffer *waiting);
 
 /* The stored point. NULL after a problem. */
 const struct mirror_facts_response *failover_point_read(struct mirror_task *task);
-/* Where these topics end in it, in their order. */
+/* Says how old the stored point is, if the mirror keeps one. */
+void failover_point_tell(struct mirror_task *task);
+/* Where these topics end in it, in their order. One that is left out has no ends. */
 struct command_mirrored *failover_point_cuts(struct mirror_task *task,
                                              const struct mirror_facts_response *point,
                                              const struct image_topic **topics, int32_t count);

@@ -13,6 +13,7 @@
 #include "broker/features/mirror/bounds.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/progress.h"
+#include "broker/features/mirror/promotion/sites.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
@@ -194,6 +195,17 @@ static bool ends_have_stayed(struct promotion *p)
     return true;
 }
 
+/* The request of a reversal may arrive after its sender has given up. */
+static bool source_is_sealed(struct promotion *p)
+{
+    const struct pair_side *there = sides_ask(p->task, p->topics, p->count);
+    for (int32_t i = 0; there != NULL && i < p->count; i++)
+        if (!pair_may_take_over(there[i]))
+            return task_problem(p->task, "The source takes writes to topic " SLICE_FMT " again.",
+                                SLICE_ARG(p->topics[i]->name));
+    return there != NULL;
+}
+
 static void holds_set(struct promotion *p)
 {
     for (int32_t at = 0; at < p->count; at++) {
@@ -216,13 +228,16 @@ static bool try_once(struct promotion *p)
     if (!settings_copy(task, p->topics, p->count) ||
         !transactions_copy(task, m, p->attempt, p->coordinator_epoch))
         return false;
+    bool reverses = (p->attempt & PROMOTE_REVERSES) != 0;
+    if (!group_settings_copy_all(task) && reverses) /* the other site will take ours */
+        return false;
     if (!offsets_freshen(task))
         return task_problem(
             task, "The offsets of the groups could not be copied. See millrace why mirror.");
     while (clock_monotonic_ms() < quiet_ms)
         if (rest_for(p->rest, quiet_ms - clock_monotonic_ms()))
             return false;
-    if (!ends_have_stayed(p))
+    if (!ends_have_stayed(p) || (reverses && !source_is_sealed(p)))
         return false;
     if ((p->attempt & PROMOTE_FENCES) != 0 &&
         (!fence_set(task, p->topics, p->count) || !ends_have_stayed(p))) {

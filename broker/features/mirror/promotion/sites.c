@@ -1,4 +1,4 @@
-/* See sites.h. */
+/* Failback and reversal: look at both sites, do the step that pair.h names, and look again. */
 #include "broker/features/mirror/promotion/sites.h"
 
 #include <unistd.h>
@@ -6,20 +6,38 @@
 #include "broker/features/mirror/actions.h"
 #include "broker/features/mirror/differences.h"
 #include "broker/features/mirror/metadata/copy.h"
-#include "broker/features/mirror/progress.h"
-#include "broker/features/mirror/promotion/failover_points.h"
+#include "broker/features/mirror/metadata/ledger.h"
+#include "broker/features/mirror/metadata/offsets.h"
+#include "broker/features/mirror/metadata/queue_starts.h"
+#include "broker/features/mirror/promotion/cuts.h"
 #include "broker/features/mirror/promotion/promote.h"
+#include "coord/image/image_tier.h"
 #include "proto/base/clock.h"
-#include "proto/base/logging.h"
+#include "proto/base/order.h"
 
 #define POLL_US  20000
 #define ENDS_MS  5000  /* for the leaders of a failover to note their mirror ends */
 #define GRACE_MS 10000 /* after the time limit of a promotion */
+#define DAY_MS   INT64_C(86400000)
 
-#define FOLLOWS                                                                                    \
-    (MIRROR_BIT(MIRROR_FOLLOWING) | MIRROR_BIT(MIRROR_PAUSED) | MIRROR_BIT(MIRROR_STOPPED) |       \
-     MIRROR_BIT(MIRROR_CLOSING))
-#define OWN (MIRROR_BIT(MIRROR_NONE) | MIRROR_BIT(MIRROR_PROMOTED) | MIRROR_BIT(MIRROR_SEALED))
+/* A topic here, and its copy. */
+struct pair {
+    const struct image_topic *ours;
+    const struct mirror_facts_topic *theirs;
+    enum pair_state state;
+    enum pair_step step;
+};
+
+struct turning {
+    struct mirror_task *task;
+    struct turn *turn;
+    struct pair *pairs;
+    int32_t count;
+    struct describe_mirrors_mirror
+        former; /* the other site's mirror; without a name: it has none */
+    const struct alter_mirror_response *answer; /* to the request for a promotion */
+    bool sealed;                                /* topics here may take no writes now */
+};
 
 const struct mirror_facts_response *facts_ask(struct mirror_task *task,
                                               struct mirror_facts_request in)
@@ -33,308 +51,429 @@ const struct mirror_facts_response *facts_ask(struct mirror_task *task,
     return NULL;
 }
 
-/* --- failover --- */
+/* --- Looking --- */
 
-static void losses_tell(struct mirror_task *task, const struct image_topic *topic,
-                        const struct progress *progress, const struct command_mirrored *cut)
+ORDER_BY(facts_by_name, struct mirror_facts_topic, name)
+ORDER_BY(settings_by_name, struct image_config, name)
+
+static const struct mirror_facts_topic *facts_find(const struct mirror_facts_response *facts,
+                                                   struct slice name)
 {
-    int64_t lag = 0, lag_ms = 0, removed = 0;
-    bool known = true;
-    for (int32_t i = 0; i < topic->partitions_count; i++) {
-        const struct mirror_progress_partition *p = progress_find(progress, topic->id, i);
-        known = known && p != NULL && p->lag >= 0;
-        if (p == NULL)
-            continue;
-        lag += MAX(MIN(p->source_end - p->end, INT32_MAX), 0);
-        lag_ms = MAX(lag_ms, p->lag_ms);
-        removed += cut != NULL ? MAX(p->end - cut->ends[i].offset, 0) : 0;
-        if (cut == NULL && p->stable < p->high_watermark)
-            task_note(task,
-                      "Topic " SLICE_FMT
-                      ", partition %d, has open transactions from offset %lld. They are "
-                      "aborted, even if they were committed in another partition.",
-                      SLICE_ARG(topic->name), i, (long long)p->stable);
+    struct mirror_facts_topic key = {.name = name};
+    return facts->topics_count > 0 ? bsearch(&key, facts->topics, (size_t)facts->topics_count,
+                                             sizeof(key), facts_by_name)
+                                   : NULL;
+}
+
+static struct pair_side side_of(const struct mirror_facts_topic *t)
+{
+    if (t == NULL || t->partitions_count <= 0)
+        return (struct pair_side){0};
+    return (struct pair_side){(enum mirror_state)t->state, t->partitions->own_epoch};
+}
+
+const struct pair_side *sides_ask(struct mirror_task *task, const struct image_topic **topics,
+                                  int32_t count)
+{
+    const struct mirror_facts_response *facts =
+        facts_ask(task, (struct mirror_facts_request){.wants_topics = true});
+    struct pair_side *all = facts != NULL ? TASK_ARRAY(task, struct pair_side, count) : NULL;
+    for (int32_t i = 0; all != NULL && i < count; i++)
+        all[i] = side_of(facts_find(facts, topics[i]->name));
+    return all;
+}
+
+/* Returns the number of promoted partitions whose mirror end is not known yet; -1: a problem. */
+static int32_t look_once(struct turning *t)
+{
+    struct mirror_task *task = t->task;
+    const struct mirror_facts_response *facts =
+        facts_ask(task, (struct mirror_facts_request){.wants_topics = true});
+    int32_t endless = 0;
+    (void)task_refresh(task);
+    FOR_EACH (p, t->pairs, facts != NULL ? t->count : 0) {
+        struct slice name = p->ours->name;
+        p->theirs = facts_find(facts, name);
+        p->ours = image_find_topic_by_id(task->img, p->ours->id);
+        if (p->ours == NULL || p->theirs == NULL) {
+            task_problem(task, "Topic " SLICE_FMT " was deleted meanwhile.", SLICE_ARG(name));
+            return -1;
+        }
+        p->state = pair_state(pair_side_of(p->ours), side_of(p->theirs));
+        p->step = pair_step(p->state, t->turn->reverses, t->answer != NULL);
+        FOR_EACH (it, p->theirs->partitions, p->theirs->partitions_count)
+            endless +=
+                p->theirs->state == MIRROR_PROMOTED && it->own_epoch > 0 && it->end_offset < 0;
     }
-    if (!known)
-        task_note(task, "It is not known what topic " SLICE_FMT " lacks.", SLICE_ARG(topic->name));
-    else if (lag > 0 || lag_ms > 0)
-        task_note(task,
-                  "Topic " SLICE_FMT
-                  " lacks %lld offsets that the source was known to have, and maybe more "
-                  "of the last %.1f s.",
-                  SLICE_ARG(topic->name), (long long)lag, (double)lag_ms / 1000);
-    if (removed > 0)
-        task_note(task, "Topic " SLICE_FMT " goes back by %lld offsets, which are set aside.",
-                  SLICE_ARG(topic->name), (long long)removed);
+    return facts != NULL ? endless : -1;
 }
 
-bool sites_failover(struct mirror_task *task, const struct image_topic **topics, int32_t count,
-                    bool consistent)
+static bool refuse(struct mirror_task *task, const struct pair *p)
 {
-    struct progress progress;
-    const struct mirror_facts_response *point = consistent ? failover_point_read(task) : NULL;
-    if (consistent && point == NULL)
-        return false;
-    struct command_mirrored *cuts =
-        consistent ? failover_point_cuts(task, point, topics, count) : NULL;
-    progress_gather(task, topics, count, false, &progress);
-    for (int32_t i = 0; i < count; i++)
-        losses_tell(task, topics[i], &progress, consistent ? &cuts[i] : NULL);
-    progress_deinit(&progress);
-    LOG_WARN("failing over", "mirror=" SLICE_FMT " topics=%d consistent=%d", SLICE_ARG(task->name),
-             count, consistent);
-    /* From here on no later offset is copied, and consumers have no new records to commit. */
-    if (consistent) {
-        states_change(task, topics, count,
-                      (struct change_mirrored){
-                          .from = FOLLOWS, .state = MIRROR_STOPPED, .reason = POINT_REASON});
-        if (!task_wait(task) || !task_refresh(task))
-            return false;
-        brokers_await(task);
-        if (!failover_point_restore_offsets(task, point, topics, count))
-            return false;
+    if (p->state == PAIR_STALLED)
+        return task_problem(task, "The other cluster's copy of topic " SLICE_FMT " is %s.",
+                            SLICE_ARG(p->ours->name), mirror_state_name(p->theirs->state));
+    if (p->state == PAIR_REPLACING || p->state == PAIR_TAKEN_OVER)
+        return task_problem(task,
+                            "This cluster has taken topic " SLICE_FMT
+                            " over from the other one. Run millrace mirror failback there.",
+                            SLICE_ARG(p->ours->name));
+    return task_problem(task,
+                        "The other cluster still follows this one. Use millrace mirror reverse, or "
+                        "fail over there first.");
+}
+
+/* Returns the next step. STEP_REFUSE comes with a problem. */
+static enum pair_step look(struct turning *t)
+{
+    enum pair_step step = STEP_FOLLOW;
+    int32_t endless;
+    int64_t end_ms = clock_monotonic_ms() + ENDS_MS;
+    while ((endless = look_once(t)) > 0 && clock_monotonic_ms() < end_ms)
+        usleep(POLL_US);
+    if (endless > 0)
+        task_problem(t->task,
+                     "The other cluster has %d promoted partitions without a working leader.",
+                     endless);
+    FOR_EACH (p, t->pairs, endless == 0 ? t->count : 0) {
+        step = MIN(step, p->step);
+        if (p->step == STEP_REFUSE)
+            refuse(t->task, p);
     }
-    states_change(
-        task, topics, count,
-        (struct change_mirrored){.from = FOLLOWS,
-                                 .state = MIRROR_PROMOTED,
-                                 .reason = consistent ? POINT_REASON : SLICE("a failover"),
-                                 .cuts = consistent,
-                                 .topics = cuts});
-    return task_wait(task);
+    return endless == 0 ? step : STEP_REFUSE;
 }
 
-/* --- failback and reverse --- */
-
-struct pairs {
-    const struct image_topic **ours;
-    const struct mirror_facts_topic **theirs;
-    int32_t count, following, closing, promoted, endless;
-    struct slice mirror, reason; /* at the other cluster */
-};
-
-static bool is_promoted_copy(const struct mirror_facts_topic *t)
+static const struct image_topic **topics_at(const struct turning *t, enum pair_step step,
+                                            int32_t *count)
 {
-    return t->state == MIRROR_PROMOTED && t->partitions_count > 0 && t->partitions->own_epoch > 0;
+    const struct image_topic **topics = TASK_ARRAY(t->task, const struct image_topic *, t->count);
+    *count = 0;
+    FOR_EACH (p, t->pairs, t->count)
+        if (p->step == step)
+            topics[(*count)++] = p->ours;
+    return topics;
 }
 
-/* The topics of this cluster that take writes, and of which the other one has a copy. */
-static bool pairs_find(struct mirror_task *task, struct pairs *p)
+/* --- Before anything changes --- */
+
+static const struct alter_mirror_response *source_alter(struct mirror_task *task,
+                                                        const char *action,
+                                                        struct alter_mirror_request in)
 {
+    in.action = slice_from_text(action);
+    return task_ask(task, SOURCE_ANY, API_ALTER_MIRROR, &in);
+}
+
+/* The topics of this cluster that follow nobody, and of which the other one has a copy. */
+static bool pairs_find(struct turning *t, struct slice *mirror)
+{
+    struct mirror_task *task = t->task;
     const struct mirror_facts_response *facts =
         facts_ask(task, (struct mirror_facts_request){.wants_topics = true});
     if (facts == NULL)
         return false;
-    *p = (struct pairs){TASK_ARRAY(task, const struct image_topic *, facts->topics_count),
-                        TASK_ARRAY(task, const struct mirror_facts_topic *, facts->topics_count),
-                        .count = 0};
-    FOR_EACH (t, facts->topics, facts->topics_count) {
-        const struct image_topic *topic = image_find_topic(task->img, t->name);
-        if (topic == NULL || topic_is_mirrored(topic) || !topics_choose(task, t->name) ||
-            !uuid_equal(t->source_id, topic->id))
+    t->count = 0;
+    t->pairs = TASK_ARRAY(task, struct pair, facts->topics_count);
+    FOR_EACH (it, facts->topics, facts->topics_count) {
+        const struct image_topic *topic = image_find_topic(task->img, it->name);
+        if (topic == NULL || topic_is_mirrored(topic) || !uuid_equal(it->source_id, topic->id) ||
+            !topics_choose(task, it->name))
             continue;
-        if (t->state != MIRROR_FOLLOWING && t->state != MIRROR_CLOSING && !is_promoted_copy(t))
-            return task_problem(task, "The other cluster's copy of topic " SLICE_FMT " is %s.",
-                                SLICE_ARG(t->name), mirror_state_name(t->state));
-        if (p->mirror.size > 0 && t->mirror.size > 0 && !slice_equal(p->mirror, t->mirror))
+        if (mirror->size > 0 && it->mirror.size > 0 && !slice_equal(*mirror, it->mirror))
             return task_problem(
                 task, "The copies belong to several mirrors. Choose those of one with --topics.");
-        p->following += t->state == MIRROR_FOLLOWING;
-        p->closing += t->state == MIRROR_CLOSING;
-        p->promoted += t->state == MIRROR_PROMOTED;
-        FOR_EACH (it, t->partitions, t->state == MIRROR_PROMOTED ? t->partitions_count : 0)
-            p->endless += it->own_epoch > 0 && it->end_offset < 0;
-        p->mirror = t->mirror.size > 0 ? t->mirror : p->mirror;
-        p->reason = t->state == MIRROR_FOLLOWING ? t->reason : p->reason;
-        p->ours[p->count] = topic;
-        p->theirs[p->count++] = t;
+        *mirror = it->mirror.size > 0 ? it->mirror : *mirror;
+        t->pairs[t->count++] =
+            (struct pair){topic, it, .state = pair_state(pair_side_of(topic), side_of(it))};
     }
     return true;
 }
 
-static const struct alter_mirror_response *source_alter(struct mirror_task *task,
-                                                        const char *action, const struct pairs *p,
-                                                        int32_t timeout_ms)
+/* A reversal compares both sites before it seals. The newest topics are copied meanwhile. */
+static bool pairs_compare(struct turning *t, struct slice *mirror)
 {
-    struct alter_mirror_request in = {
-        .action = slice_from_text(action), .mirror = p->mirror, .timeout_ms = timeout_ms};
-    struct alter_mirror_setting compared = {SLICE(ACCEPT_ONCE), SLICE("all")}; /* before the seal */
-    in.settings = &compared;
-    in.settings_count = 1;
-    in.topics = TASK_ARRAY(task, struct slice, p->count);
-    FOR_EACH (t, p->theirs, timeout_ms > 0 ? p->count : 0)
-        if ((*t)->state == MIRROR_FOLLOWING)
-            in.topics[in.topics_count++] = (*t)->name;
-    return task_ask(task, SOURCE_ANY, API_ALTER_MIRROR, &in);
+    FOR_EACH (p, t->pairs, t->turn->reverses ? t->count : 0)
+        if (p->state == PAIR_ACTIVE)
+            return differences_ask_source(t->task, *mirror, t->turn->accepted) &&
+                   pairs_find(t, mirror);
+    return true;
 }
 
-/* Only topics whose copy certainly still follows may take writes again. */
-static bool unseal(struct mirror_task *task, const struct pairs *p, struct slice reason,
-                   bool created)
+/* After a failover, rights and options pass even if no topic is left on both sites. */
+static bool former_find(struct turning *t)
 {
-    const struct image_topic **topics = TASK_ARRAY(task, const struct image_topic *, p->count);
-    struct buffer command = {0};
-    int32_t count = 0;
-    for (int32_t i = 0; i < p->count; i++)
-        if (p->theirs[i]->state == MIRROR_FOLLOWING)
-            topics[count++] = p->ours[i];
-    states_change(
-        task, topics, count,
-        (struct change_mirrored){.from = MIRROR_BIT(MIRROR_SEALED), .state = MIRROR_PROMOTED});
-    if (task_wait(task) && created && count == p->count) {
-        command_encode_delete_mirror(
-            &command, &(struct delete_mirror){task->name, false, self_wall_ms(task->parts->self)});
-        task_submit(task, &command, "delete mirror", task->name);
-    }
-    if (task_wait(task)) {
-        (void)task_refresh(task);
-        brokers_await(task);
-    }
-    return task_problem(
-        task,
-        "Nothing was reversed, and this cluster takes writes again. The other one says: " SLICE_FMT,
-        SLICE_ARG(reason));
-}
-
-static bool stays_sealed(struct mirror_task *task)
-{
-    struct slice cause = task_first_problem(task);
-    vec_clear(&task->findings);
-    return task_problem(
-        task,
-        "It is not known whether the other cluster was promoted, so the topics here take no "
-        "writes. Repeat this command. " SLICE_FMT,
-        SLICE_ARG(cause));
-}
-
-/* Leaves `p` as it is after the promotion. */
-static bool hand_over(struct mirror_task *task, struct pairs *p, int32_t timeout_ms, bool created)
-{
-    int64_t end_ms = clock_monotonic_ms() + timeout_ms + GRACE_MS;
-    states_change(task, p->ours, p->count,
-                  (struct change_mirrored){.from = OWN, .state = MIRROR_SEALED});
-    if (!task_wait(task) || !task_refresh(task))
+    struct mirror_task *task = t->task;
+    struct slice name = SLICE_NULL;
+    const struct describe_mirrors_response *all = task_ask(
+        task, SOURCE_ANY, API_DESCRIBE_MIRRORS, &(struct describe_mirrors_request){.states = true});
+    if (all == NULL)
         return false;
-    brokers_await(task);
-    const struct alter_mirror_response *out =
-        p->closing == 0 ? source_alter(task, "promote", p, timeout_ms) : NULL;
-    if (p->closing == 0 && out == NULL)
-        return stays_sealed(task);
-    do {
-        usleep(POLL_US);
-        if (!pairs_find(task, p) || task->canceled || clock_monotonic_ms() > end_ms)
-            return stays_sealed(task);
-    } while (p->closing > 0);
-    return p->following == 0 ||
-           unseal(task, p,
-                  out != NULL && out->error_code != ERR_NONE ? out->error_message : p->reason,
-                  created);
-}
-
-static struct command_mirrored *ends_of(struct mirror_task *task, const struct pairs *p)
-{
-    struct command_mirrored *all = TASK_ARRAY(task, struct command_mirrored, p->count);
-    for (int32_t at = 0; at < p->count; at++) {
-        const struct mirror_facts_topic *t = p->theirs[at];
-        int32_t count = p->ours[at]->partitions_count;
-        all[at] =
-            (struct command_mirrored){p->ours[at]->id, t->topic_id,
-                                      TASK_ARRAY(task, struct command_mirror_end, count), count};
-        for (int32_t i = 0; i < count; i++) {
-            const struct mirror_facts_partition *end =
-                i < t->partitions_count ? &t->partitions[i] : NULL;
-            if (end == NULL || end->own_epoch <= p->ours[at]->partitions[i].leader_epoch) {
-                task_problem(task,
-                             "Topic " SLICE_FMT
-                             " has changed too much since its copy was promoted. Delete it "
-                             "here, and the mirror copies it anew.",
-                             SLICE_ARG(t->name));
-                return NULL;
-            }
-            all[at].ends[i] = (struct command_mirror_end){end->end_offset, end->end_epoch,
-                                                          end->own_epoch, SLICE_NULL};
-        }
+    if (all->error_code != ERR_NONE)
+        return task_denied(task, all->error_code, "its mirrors", "ALTER on the cluster");
+    if (!pairs_find(t, &name) || !pairs_compare(t, &name))
+        return false;
+    FOR_EACH (m, all->mirrors, all->mirrors_count) {
+        bool left = !t->turn->reverses && slice_equal(m->cluster_id, task->img->cluster_id) &&
+                    slice_equals_text(m->state, pair_role_name(ROLE_FAILED_OVER));
+        bool chosen = task->topics == NULL;
+        FOR_EACH (topic, m->topics, m->topics_count)
+            chosen = chosen || topics_choose(task, topic->name);
+        if (t->count > 0 ? slice_equal(m->name, name) : left && chosen)
+            t->former = *m;
     }
-    return all;
+    return t->count > 0 || t->former.name.size > 0 ||
+           task_problem(task, "The other cluster has no copy of a topic that takes writes here.");
 }
 
-static void cuts_tell(struct mirror_task *task, const struct pairs *p,
-                      const struct command_mirrored *ends)
+static struct slice former_setting(const struct turning *t, const char *name)
 {
-    struct progress progress;
-    progress_gather(task, p->ours, p->count, false, &progress);
-    for (int32_t at = 0; at < p->count; at++) {
-        int64_t removed = 0;
-        for (int32_t i = 0; i < ends[at].ends_count; i++) {
-            const struct mirror_progress_partition *here =
-                progress_find(&progress, p->ours[at]->id, i);
-            removed += here != NULL ? MAX(here->end - ends[at].ends[i].offset, 0) : 0;
-        }
-        if (removed > 0)
+    FOR_EACH (it, t->former.settings, t->former.settings_count)
+        if (slice_equals_text(it->name, name))
+            return it->value;
+    return SLICE_NULL;
+}
+
+/* Options of the command win over those of the former mirror. */
+static bool options_take(struct turning *t)
+{
+    struct mirror_task *task = t->task;
+    struct image_resource *r = t->turn->mirror, given = *r;
+    r->configs = memcpy(
+        TASK_ARRAY(task, struct image_config, r->configs_count + t->former.settings_count + 2),
+        given.configs, sizeof(*r->configs) * (size_t)r->configs_count);
+    FOR_EACH (it, t->former.settings, t->former.settings_count) {
+        struct slice name = pair_option_name(it->name, &task->arena);
+        struct slice value = arena_printf(&task->arena, SLICE_FMT, SLICE_ARG(it->value));
+        if (slice_is_null(name) ||
+            !slice_is_null(mirror_setting(
+                &given, (const char *)arena_printf(&task->arena, SLICE_FMT, SLICE_ARG(name)).data)))
+            continue;
+        if (slice_equals_text(name, MIRROR_REPLICAS) &&
+            strtoll((const char *)value.data, NULL, 10) > task->img->brokers_count)
             task_note(task,
+                      "--replicas does not pass on, because this cluster has too few brokers.");
+        else
+            r->configs[r->configs_count++] = (struct image_config){name, value};
+    }
+    qsort(r->configs, (size_t)r->configs_count, sizeof(*r->configs), settings_by_name);
+    return task_suppose(task, r);
+}
+
+static void unpaired_tell(const struct turning *t)
+{
+    const struct pair *p = t->pairs; /* by name, like the image's topics */
+    FOR_EACH (topic, t->task->img->topics, t->task->img->topics_count) {
+        if (p < t->pairs + t->count && uuid_equal(p->ours->id, (*topic)->id))
+            p++;
+        else if (!topic_is_mirrored(*topic) && topics_choose(t->task, (*topic)->name))
+            task_note(t->task,
                       "Topic " SLICE_FMT
-                      " has %lld offsets that the other cluster never got. Each replica sets "
-                      "them aside, in a folder that ends with -stray.",
-                      SLICE_ARG(p->ours[at]->name), (long long)removed);
+                      " has no copy in the other cluster, and still takes writes here.",
+                      SLICE_ARG((*topic)->name));
+    }
+}
+
+/* Says what following gives up. There is a plan for each pair; NULL after a problem. */
+static struct cut_plan *plans_make(struct turning *t)
+{
+    struct mirror_task *task = t->task;
+    struct cut_plan *plans = TASK_ARRAY(task, struct cut_plan, t->count);
+    struct slice copied = former_setting(t, MIRROR_GENERATION);
+    long long generation = image_tier_generation(task->img), removed = 0;
+    bool restored = copied.size > 0 &&
+                    !slice_equal(copied, arena_printf(&task->arena, "%lld", generation)),
+         good = true;
+    struct progress progress;
+    t->turn->topics = TASK_ARRAY(task, const struct image_topic *, t->count);
+    t->turn->count = t->count;
+    for (int32_t i = 0; i < t->count; i++)
+        t->turn->topics[i] = t->pairs[i].ours;
+    progress_gather(task, t->turn->topics, t->count, false, &progress);
+    for (int32_t i = 0; good && i < t->count; i++) {
+        const struct pair *p = &t->pairs[i];
+        if (p->state == PAIR_REPLACED || p->state == PAIR_HANDED_OVER)
+            good = cuts_plan(task, p->ours, p->theirs, &progress, restored, &plans[i]);
+        removed += plans[i].removed;
     }
     progress_deinit(&progress);
+    unpaired_tell(t);
+    task_note(task, "In all, %lld offsets are set aside.", removed);
+    return good ? plans : NULL;
 }
 
-static bool ends_await(struct mirror_task *task, struct pairs *p)
+/* --- The steps --- */
+
+static bool change(struct turning *t, enum pair_step step, struct change_mirrored c)
 {
-    for (int64_t end_ms = clock_monotonic_ms() + ENDS_MS; p->endless > 0; usleep(POLL_US)) {
-        if (clock_monotonic_ms() > end_ms || task->canceled)
-            return task_problem(
-                task, "The other cluster has %d promoted partitions without a working leader.",
-                p->endless);
-        if (!pairs_find(task, p))
-            return false;
-    }
+    int32_t count;
+    const struct image_topic **topics = topics_at(t, step, &count);
+    states_change(t->task, topics, count, c);
+    if (!task_wait(t->task) || !task_refresh(t->task))
+        return false;
+    t->sealed = c.state == MIRROR_SEALED;
+    brokers_await(t->task);
     return true;
 }
 
-/* Its watch would take the records that come back here for those of a forgotten producer. */
-static void former_mirror_delete(struct mirror_task *task, const struct pairs *p)
+static bool ask(struct turning *t)
 {
-    const struct alter_mirror_response *out =
-        p->mirror.size > 0 ? source_alter(task, "delete", p, 0) : NULL;
-    if (out != NULL && out->error_code != ERR_NONE)
-        task_note(task, "The other cluster keeps its mirror " SLICE_FMT ": " SLICE_FMT,
-                  SLICE_ARG(p->mirror), SLICE_ARG(out->error_message));
+    struct alter_mirror_setting compared = {SLICE(ACCEPT_ONCE), SLICE("all")};
+    struct alter_mirror_request in = {.mirror = t->former.name,
+                                      .settings = &compared,
+                                      .settings_count = 1,
+                                      .topics = TASK_ARRAY(t->task, struct slice, t->count),
+                                      .timeout_ms = t->turn->timeout_ms,
+                                      .sealed = true};
+    FOR_EACH (p, t->pairs, t->count)
+        if (p->step == STEP_ASK)
+            in.topics[in.topics_count++] = p->ours->name;
+    t->sealed = true;
+    t->answer = source_alter(t->task, "promote", in);
+    return t->answer != NULL;
 }
 
-bool sites_turn(struct mirror_task *task, struct turn *t)
+static bool unseal(struct turning *t)
 {
-    const struct metadata_response *m = topics_ask(task, NULL, 0, false);
-    struct pairs p;
-    bool created = !task->exists;
-    if (m == NULL || !pairs_find(task, &p))
+    struct slice reason = t->answer->error_message;
+    FOR_EACH (p, t->pairs, t->answer->error_code == ERR_NONE ? t->count : 0)
+        reason = p->step == STEP_UNSEAL ? p->theirs->reason : reason;
+    return change(t, STEP_UNSEAL,
+                  (struct change_mirrored){.from = MIRROR_BIT(MIRROR_SEALED),
+                                           .state = MIRROR_PROMOTED}) &&
+           task_problem(t->task,
+                        "Nothing was reversed, and this cluster takes writes again. The other one "
+                        "says: " SLICE_FMT,
+                        SLICE_ARG(reason));
+}
+
+/* What this cluster has was its own so far. An older version has copied no queues, so they stay. */
+static bool state_hand_over(struct turning *t, const struct image_topic **topics, int32_t count)
+{
+    access_hand_over(t->task);
+    if (t->former.state.size > 0) {
+        group_settings_hand_over(t->task);
+        queue_starts_hand_over(t->task);
+    }
+    return offsets_hand_over(t->task, topics, count) &&
+           mirror_set(t->task, MIRROR_FAILED_OVER, SLICE_NULL);
+}
+
+static bool follow(struct turning *t)
+{
+    struct mirror_task *task = t->task;
+    const struct cut_plan *plans = plans_make(t);
+    struct command_mirrored *ends = TASK_ARRAY(task, struct command_mirrored, t->count);
+    struct command_mirrored *kept = TASK_ARRAY(task, struct command_mirrored, t->count);
+    int64_t now_ms = self_wall_ms(task->parts->self);
+    int32_t count = 0, cut = 0;
+    if (plans == NULL || !state_hand_over(t, t->turn->topics, t->count))
         return false;
-    if (created)
-        check_patterns(task, m);
-    if (p.count == 0)
+    for (int32_t i = 0; i < t->count; i++) {
+        struct delete_and_keep aside = {t->pairs[i].ours->id, now_ms,
+                                        now_ms + ANEW_KEPT_DAYS * DAY_MS};
+        if (plans[i].anew)
+            task_submit(task, COMMAND(delete_and_keep, &aside), "set aside topic",
+                        t->pairs[i].ours->name);
+        else if (t->pairs[i].step == STEP_FOLLOW)
+            ends[count++] = plans[i].ends;
+        if (plans[i].removed > 0)
+            kept[cut++] = plans[i].kept;
+    }
+    if (!task_wait(task) || !queue_starts_lower(task, kept, cut, NULL))
+        return false;
+    states_change(task, NULL, count,
+                  (struct change_mirrored){.from = MIRROR_BIT(MIRROR_SEALED),
+                                           .state = MIRROR_FOLLOWING,
+                                           .topics = ends});
+    return task_wait(task);
+}
+
+static bool steps_take(struct turning *t, enum pair_step step)
+{
+    int64_t end_ms = clock_monotonic_ms() + t->turn->timeout_ms + GRACE_MS;
+    struct change_mirrored seal = {.from = PAIR_OWN,
+                                   .state = MIRROR_SEALED,
+                                   .reason = t->turn->reverses ? SLICE("")
+                                                               : SLICE("millrace mirror failback")};
+    for (; step != STEP_FOLLOW; step = look(t)) {
+        if (step == STEP_UNSEAL)
+            return unseal(t);
+        if (step == STEP_REFUSE || (step == STEP_SEAL && !change(t, step, seal)) ||
+            (step == STEP_ASK && !ask(t)))
+            return false;
+        if (step == STEP_WAIT && clock_monotonic_ms() > end_ms)
+            return task_problem(t->task, "Its promotion has not ended yet.");
+        usleep(POLL_US);
+    }
+    return follow(t);
+}
+
+/* The state machine keeps a mirror whose topics are sealed, whatever is known here. */
+static bool give_up(struct turning *t, bool created)
+{
+    struct mirror_task *task = t->task;
+    struct slice cause = task_first_problem(task);
+    if (t->sealed) {
+        vec_clear(&task->findings);
         return task_problem(task,
-                            "The other cluster has no copy of a topic that takes writes here.");
-    if (!t->reverses && p.promoted < p.count)
-        return task_problem(
-            task, "The other cluster still follows this one. Use millrace mirror reverse, or "
-                  "fail over there first.");
-    if (p.following > 0 &&
-        (!differences_ask_source(task, p.mirror, t->accepted) || !pairs_find(task, &p)))
+                            "The other cluster may take writes, so the topics here take none. "
+                            "Repeat this command. " SLICE_FMT,
+                            SLICE_ARG(cause));
+    }
+    struct delete_mirror c = {task->name, false, self_wall_ms(task->parts->self)};
+    if (created)
+        task_submit(task, COMMAND(delete_mirror, &c), "delete mirror", task->name);
+    (void)task_wait(task);
+    (void)task_refresh(task);
+    brokers_await(task);
+    return false;
+}
+
+/* It stays while it has to watch topics that still take writes on both sites. */
+static void former_delete(struct turning *t)
+{
+    struct mirror_task *task = t->task;
+    struct slice reason = SLICE_NULL;
+    (void)task_refresh(task);
+    FOR_EACH (it, t->former.topics, t->former.topics_count) {
+        const struct image_topic *topic = image_find_topic(task->img, it->name);
+        if (topic != NULL && !topic_is_mirrored(topic))
+            reason = arena_printf(&task->arena, "Topic " SLICE_FMT " does not follow it.",
+                                  SLICE_ARG(it->name));
+    }
+    const struct alter_mirror_response *out =
+        t->former.name.size > 0 && reason.size == 0
+            ? source_alter(task, "delete", (struct alter_mirror_request){.mirror = t->former.name})
+            : NULL;
+    reason = out != NULL ? out->error_message : reason;
+    if (reason.size > 0)
+        task_note(task, "The other cluster keeps its mirror " SLICE_FMT ": " SLICE_FMT,
+                  SLICE_ARG(t->former.name), SLICE_ARG(reason));
+}
+
+bool sites_turn(struct mirror_task *task, struct turn *turn)
+{
+    struct turning t = {task, turn, .former.name = SLICE("")};
+    const struct metadata_response *m = topics_ask(task, NULL, -1, false);
+    bool creates = !task->exists;
+    if (m == NULL || !former_find(&t))
         return false;
-    if (p.promoted < p.count && ((created && !mirror_create(task, t->mirror, m->cluster_id)) ||
-                                 !hand_over(task, &p, t->timeout_ms, created)))
+    if (creates)
+        check_patterns(task, m);
+    enum pair_step step = !creates || options_take(&t) ? look(&t) : STEP_REFUSE;
+    size_t said = task->findings.count;
+    if (step == STEP_REFUSE || plans_make(&t) == NULL)
         return false;
-    struct command_mirrored *ends = ends_await(task, &p) ? ends_of(task, &p) : NULL;
-    if (ends == NULL || (!task->exists && !mirror_create(task, t->mirror, m->cluster_id)))
+    if (turn->dry)
+        return true;
+    task->findings.count = said; /* it is counted again when nobody writes */
+    enum pair_role role = pair_role(task->img, task->mirror);
+    if (!creates && (role == ROLE_PROMOTED || role == ROLE_FAILED_OVER))
+        ledger_clear(task); /* it is left from an earlier change of sides */
+    if (creates && !mirror_create(task, turn->mirror, m->cluster_id))
         return false;
-    cuts_tell(task, &p, ends);
-    states_change(task, p.ours, p.count,
-                  (struct change_mirrored){.from = OWN, .state = MIRROR_FOLLOWING, .topics = ends});
-    if (!task_wait(task))
-        return false;
-    former_mirror_delete(task, &p);
-    t->topics = p.ours;
-    t->count = p.count;
+    if (!steps_take(&t, step))
+        return give_up(&t, creates);
+    former_delete(&t);
     return true;
 }

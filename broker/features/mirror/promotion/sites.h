@@ -1,5 +1,5 @@
 /*
- * Two sites change sides.
+ * Two sites change sides. pair.h has the states, and decides the steps.
  *
  *   failover  the copy takes writes, without its source
  *   failback  the former source follows that copy, and sets aside what only it has
@@ -9,20 +9,20 @@
  */
 #pragma once
 
+#include "broker/features/mirror/promotion/pair.h"
 #include "broker/features/mirror/task.h"
 
 /* The source's answer to MirrorFacts. NULL after a problem. */
 const struct mirror_facts_response *facts_ask(struct mirror_task *task,
                                               struct mirror_facts_request in);
-
-/* `topics` follow the task's mirror. */
-bool sites_failover(struct mirror_task *task, const struct image_topic **topics, int32_t count,
-                    bool consistent);
+/* These topics at the source, in their order. NULL after a problem. */
+const struct pair_side *sides_ask(struct mirror_task *task, const struct image_topic **topics,
+                                  int32_t count);
 
 struct turn {
     struct slice accepted;         /* differences */
-    struct image_resource *mirror; /* as it shall be; it has room for one more setting */
-    bool reverses;
+    struct image_resource *mirror; /* with the given options; it has room for two more */
+    bool reverses, dry;
     int32_t timeout_ms;                /* of the promotion */
     const struct image_topic **topics; /* set to those that follow afterwards */
     int32_t count;
@@ -30,10 +30,31 @@ struct turn {
 /* A failback, or a reversal. */
 bool sites_turn(struct mirror_task *task, struct turn *t);
 
+/* --- failover.c --- */
+
+struct failover {
+    bool consistent, dry;
+    int64_t point_age_ms_max; /* when the source last answered; 0: the default */
+};
+/* `topics` follow the task's mirror. */
+bool sites_failover(struct mirror_task *task, const struct image_topic **topics, int32_t count,
+                    struct failover how);
+
+/* --- restored.c: a source that was restored is not followed until somebody says so --- */
+
+/* The value for MIRROR_GENERATION; null: the source does not tell it. False after a problem. */
+bool generation_ask(struct mirror_task *task, struct slice *out);
+/* Stores it in a mirror that has none. */
+void generation_adopt(struct mirror_task *task);
+/* Says what the copy has more than its restored source, and lets it follow. */
+bool restored_follow(struct mirror_task *task, bool dry);
+
 /* --- actions.c --- */
 
 /* Creates the mirror, for a source with this id. */
 bool mirror_create(struct mirror_task *task, struct image_resource *mirror,
                    struct slice cluster_id);
+/* Changes one setting, and waits. A null value removes it. */
+bool mirror_set(struct mirror_task *task, const char *name, struct slice value);
 /* Waits until the other brokers have the task's image. */
 void brokers_await(struct mirror_task *task);

@@ -3,6 +3,7 @@
 #include "broker/features/mirror/metadata/ledger.h"
 #include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/promote.h"
+#include "broker/features/mirror/promotion/sites.h"
 
 void watch_note_promoted(struct mirror_task *task)
 {
@@ -36,36 +37,70 @@ void watch_hold(struct mirror_task *task, const struct image_topic *topic, const
     task_submit(task, COMMAND(note_mirrored, &c), "keep the way back open for topic", topic->name);
 }
 
-static int64_t beyond_ends(const struct image_topic *topic, const struct source_ends *ends)
+/* On the way back, the source may have all that `here` has. Otherwise that is NULL. */
+static int64_t beyond_ends(const struct image_topic *topic, const struct source_ends *ends,
+                           const struct progress *here)
 {
     int64_t records = 0;
     for (int32_t i = 0; i < ends->count; i++) {
         struct mirror_partition p = topic_mirror_partition(topic, i);
         int64_t end = p.own_epoch == 0 ? 0 : p.end_offset; /* 0: the partition is newer */
+        if (here != NULL) {
+            const struct mirror_progress_partition *own = progress_find(here, topic->id, i);
+            end = own != NULL ? own->end : -1;
+        }
         if (end >= 0 && ends->offsets[i] > end)
             records += MIN(ends->offsets[i] - end, INT32_MAX);
     }
     return records;
 }
 
+/* Only Millrace tells whether it is sealed, or follows. Any other source takes writes. */
+static const struct pair_side *sides_guess(struct mirror_task *task,
+                                           const struct image_topic **topics, int32_t count)
+{
+    size_t said = task->findings.count;
+    bool matters = false;
+    FOR_EACH (topic, topics, count)
+        matters = matters || pair_is_split(*topic, (struct pair_side){0});
+    const struct pair_side *sides = matters ? sides_ask(task, topics, count) : NULL;
+    task->findings.count = said;
+    return sides != NULL ? sides : TASK_ARRAY(task, struct pair_side, count);
+}
+
 struct mirror_progress_forgotten *watch_promoted(struct mirror_task *task,
                                                  const struct metadata_response *m, int32_t *count)
 {
     int32_t promoted;
+    struct progress here = {0};
     const struct image_topic **topics = task_topics(task, MIRROR_BIT(MIRROR_PROMOTED), &promoted);
     struct mirror_progress_forgotten *all =
         TASK_ARRAY(task, struct mirror_progress_forgotten, promoted);
     const struct source_ends *ends = source_ends_read(task, m, topics, promoted, false);
+    const struct pair_side *there = sides_guess(task, topics, promoted);
+    (void)task_refresh(task);
     *count = 0;
     for (int32_t i = 0; i < promoted; i++) {
-        int64_t records = beyond_ends(topics[i], &ends[i]);
-        if (!slice_is_null(ledger_get(task, LEDGER_BACK, topics[i]->name))) {
-            if (ends[i].topic != NULL)
-                watch_hold(task, topics[i], ends[i].offsets, ends[i].count);
-        } else if (records > 0) {
-            all[(*count)++] = (struct mirror_progress_forgotten){topics[i]->id, records};
-        }
+        const struct image_topic *topic = image_find_topic_by_id(task->img, topics[i]->id);
+        if (topic_mirror_state(topic) != MIRROR_PROMOTED || ends[i].topic == NULL ||
+            pair_side_follows(there[i]))
+            continue;
+        bool goes_back = !slice_is_null(ledger_get(task, LEDGER_BACK, topic->name));
+        if (goes_back && here.count == 0)
+            progress_gather(task, topics, promoted, false, &here);
+        if (goes_back)
+            watch_hold(task, topic, ends[i].offsets, ends[i].count);
+        int64_t records = beyond_ends(topic, &ends[i], goes_back ? &here : NULL);
+        if (records > 0)
+            all[(*count)++] = (struct mirror_progress_forgotten){topic->id, records};
+        if (pair_is_split(topic, there[i]))
+            task_problem(
+                task,
+                "Both clusters take writes to topic " SLICE_FMT
+                ". Keep clients away from the other one, and run millrace mirror failback there.",
+                SLICE_ARG(topic->name));
     }
+    progress_deinit(&here);
     (void)task_wait(task);
     return all;
 }

@@ -130,6 +130,7 @@ static void mirror_free(struct mirror *m) ON(NET)
     free(m->name);
     free(m->addresses);
     free(m->cluster_id);
+    free(m->generation);
     free(m);
 }
 
@@ -141,14 +142,18 @@ static struct slice setting_of(const struct image_resource *r, const char *key)
 
 static struct mirror *mirror_new(struct mirrors *ms, const struct image_resource *r) ON(NET)
 {
-    struct source_options options = {ms->parts.config, ms->parts.net, r->name,
+    struct source_options options = {ms->parts.config,
+                                     ms->parts.net,
+                                     r->name,
                                      setting_of(r, MIRROR_SOURCE),
-                                     setting_of(r, MIRROR_CLUSTER_ID)};
+                                     setting_of(r, MIRROR_CLUSTER_ID),
+                                     setting_of(r, MIRROR_GENERATION)};
     struct mirror *m = mem_zalloc(sizeof(*m));
     m->all = ms;
     m->name = slice_to_text(r->name);
     m->addresses = slice_to_text(options.addresses);
     m->cluster_id = slice_to_text(options.cluster_id);
+    m->generation = slice_to_text(options.generation);
     m->source = source_new(ms->thread, &options);
     leaders_start(m);
     vec_push(&ms->list, m);
@@ -158,6 +163,7 @@ static struct mirror *mirror_new(struct mirrors *ms, const struct image_resource
 static bool has_same_source(const struct mirror *m, const struct image_resource *r)
 {
     return r != NULL && slice_equals_text(setting_of(r, MIRROR_SOURCE), m->addresses) &&
+           slice_equals_text(setting_of(r, MIRROR_GENERATION), m->generation) &&
            slice_equals_text(setting_of(r, MIRROR_CLUSTER_ID), m->cluster_id);
 }
 
@@ -290,6 +296,7 @@ static enum error_code log_see(void *arg, struct partition *p, struct partition_
     struct mirror_progress *out = arg;
     struct log *log = partition_log(p);
     (void)fx;
+    out->leader_epoch = partition_leader_epoch(p);
     out->high_watermark = partition_high_watermark(p);
     out->stable_offset = log_last_stable_offset(log, out->high_watermark);
     out->end_offset = log_end_offset(log);

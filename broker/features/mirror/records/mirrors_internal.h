@@ -69,7 +69,7 @@ struct source_session {
 
 struct mirror {
     struct mirrors *all;
-    char *name, *addresses, *cluster_id;
+    char *name, *addresses, *cluster_id, *generation;
     struct source *source;    /* NULL: the mirror is being freed */
     int64_t bytes_per_second; /* 0: no limit */
     int64_t paid_us;          /* the bytes so far are within the limit at this time */

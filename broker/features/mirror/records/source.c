@@ -62,7 +62,7 @@ struct source {
     struct net_thread *thread;
     struct net *net;
     const char *dir;
-    char *name, *addresses, *cluster_id;
+    char *name, *addresses, *cluster_id, *generation;
     VEC(struct place) places; /* the given addresses come first */
     bool addresses_good;
     VEC(struct connection *) connections;
@@ -92,6 +92,7 @@ static void release(struct source *s)
     free(s->name);
     free(s->addresses);
     free(s->cluster_id);
+    free(s->generation);
     free(s);
 }
 
@@ -336,6 +337,13 @@ static void cluster_told(struct connection *l, const void *response)
                         s->cluster_id);
         return;
     }
+    if (s->generation != NULL && r->generation >= 0 &&
+        r->generation != strtoll(s->generation, NULL, 10)) {
+        connection_fail(l, -EXDEV,
+                        "was restored, and this copy may have more. Keep the copy with millrace "
+                        "mirror failover, or follow with millrace mirror resume --cut");
+        return;
+    }
     places_learn(s, API_METADATA, r);
     l->up = true;
     l->tries = 0;
@@ -349,6 +357,7 @@ static void cluster_ask(struct connection *l) ON(NET)
     metadata_request_init(&in);
     in.topics_count = 0;
     in.allow_auto_topic_creation = false;
+    in.wants_generation = l->source->generation != NULL;
     greet(l, API_METADATA, versions_choose(&l->versions, API_METADATA, METADATA_VERSION), &in,
           cluster_told);
 }
@@ -516,6 +525,7 @@ struct source *source_new(struct net_thread *thread, const struct source_options
     s->name = slice_to_text(options->name);
     s->addresses = slice_to_text(options->addresses);
     s->cluster_id = slice_is_null(options->cluster_id) ? NULL : slice_to_text(options->cluster_id);
+    s->generation = options->generation.size > 0 ? slice_to_text(options->generation) : NULL;
     s->addresses_good = addresses_read(s);
     s->holds = 1;
     s->turn = evtimer_new(thread->base, on_turn, s);

@@ -23,6 +23,7 @@ struct source_options {
     struct slice name;      /* of the mirror, which need not exist yet; copied, like the next two */
     struct slice addresses; /* host:port,host:port */
     struct slice cluster_id; /* null: any, as long as it stays the same */
+    struct slice generation; /* MIRROR_GENERATION; empty: any */
 };
 
 struct source_request {

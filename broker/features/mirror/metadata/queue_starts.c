@@ -1,0 +1,424 @@
+/* See queue_starts.h. */
+#include "broker/features/mirror/metadata/queue_starts.h"
+
+#include <stdio.h>
+
+#include "broker/core/config/share_settings.h"
+#include "broker/core/coordinators/groups_share.h"
+#include "broker/features/mirror/bounds.h"
+#include "broker/features/mirror/metadata/copy.h"
+#include "broker/features/mirror/metadata/ledger.h"
+#include "broker/features/mirror/metadata/offsets.h"
+#include "broker/features/mirror/progress.h"
+#include "broker/features/mirror/promotion/pair.h"
+#include "broker/features/queues/state/state_topic.h"
+#include "coord/image/image_shares.h"
+
+#define GROUP_ID_MAX 255
+#define PATIENCE_MS  10000 /* for a topic that is not here yet */
+
+static const char NOT_YET[] = "its last offsets are not here yet";
+
+/* A share group in this cluster. Each member that comes or goes raises its epoch. */
+struct local {
+    bool exists, has_members, is_copy;
+    char epoch[12];
+};
+
+struct copied_queue {
+    struct source_queue source;
+    struct gate_group *waiting;
+    const struct describe_share_group_offsets_group_result *starts; /* NULL: not known */
+    struct local here;
+    struct put_shares put;
+    bool reads_ours, unknown, behind, doubtful, overtaken;
+};
+
+static void local_see(void *arg, struct slice id, const struct group_share *g)
+{
+    struct local *l = arg;
+    (void)id;
+    *l = (struct local){.exists = true, .has_members = g->members.count > 0};
+    snprintf(l->epoch, sizeof(l->epoch), "%d", g->epoch);
+}
+
+static struct local local_read(const struct services *parts, const struct image *img,
+                               struct slice mirror, struct slice group)
+{
+    struct local l = {0};
+    if (groups_share_stored(parts->groups, group, local_see, &l) != ERR_NONE)
+        return (struct local){.exists = true, .has_members = true};
+    l.is_copy = l.exists && !l.has_members &&
+                slice_equals_text(ledger_find(img, mirror, LEDGER_QUEUE, group), l.epoch);
+    return l;
+}
+
+static bool is_following(const struct image_topic *topic, struct slice mirror)
+{
+    return topic_is_mirrored(topic) && pair_copies_offsets(topic) &&
+           slice_equal(topic->mirror->name, mirror);
+}
+
+bool queue_follows(const struct services *parts, const struct image *img, struct slice mirror,
+                   struct slice group)
+{
+    int count;
+    const struct image_share *rows = image_shares_of(img, group, &count);
+    FOR_EACH (row, rows, count)
+        if (is_following(image_find_topic_by_id(img, row->topic_id), mirror))
+            return local_read(parts, img, mirror, group).is_copy;
+    return false;
+}
+
+static bool is_chosen(const struct mirror_task *task, struct slice group)
+{
+    return task_copies(task, "groups") && task_copies(task, "queues") &&
+           (task->groups == NULL || regex_matches(task->groups, group));
+}
+
+static bool is_coordinated(const struct mirror_task *task, struct slice group)
+{
+    return task->img->slots[image_slot_of(group)].node_id == task->parts->self->id;
+}
+
+static struct put_shares put_begin(struct mirror_task *task, struct slice group, int32_t room)
+{
+    int slot = image_slot_of(group);
+    return (struct put_shares){slot,
+                               task->img->slots[slot].epoch,
+                               group,
+                               true,
+                               TASK_ARRAY(task, struct command_share, room),
+                               0};
+}
+
+/* --- Reading the source --- */
+
+static void queue_add(struct mirror_task *task, struct map *all, struct source_queue source)
+{
+    struct copied_queue *q = TASK_ARRAY(task, struct copied_queue, 1);
+    q->source = source;
+    map_put(all, source.id, q);
+}
+
+/* A copied group that no broker lists may be deleted, or may just change its coordinator. */
+static void unlisted_add(struct mirror_task *task, struct map *all, bool reached)
+{
+    int count;
+    const struct image_share *rows = image_shares(task->img, &count);
+    VEC(struct slice) ids = {0};
+    FOR_EACH (row, rows, count) {
+        if ((row > rows && slice_equal(row->group, row[-1].group)) ||
+            map_find(all, row->group) != NULL || !is_coordinated(task, row->group) ||
+            !is_chosen(task, row->group) ||
+            !queue_follows(task->parts, task->img, task->name, row->group))
+            continue;
+        queue_add(task, all, (struct source_queue){row->group, .broker = -1});
+        vec_push(&ids, row->group);
+    }
+    struct find_coordinator_request in = {.coordinator_keys = ids.items,
+                                          .coordinator_keys_count = (int32_t)ids.count};
+    const struct find_coordinator_response *out =
+        reached && ids.count > 0 ? task_ask(task, SOURCE_ANY, API_FIND_COORDINATOR, &in) : NULL;
+    for (int32_t i = 0; out != NULL && i < out->coordinators_count; i++) {
+        struct copied_queue *q = map_find(all, out->coordinators[i].key);
+        if (q != NULL && out->coordinators[i].error_code == ERR_NONE)
+            q->source.broker = out->coordinators[i].node_id;
+    }
+    vec_deinit(&ids);
+}
+
+static void broker_ask(struct mirror_task *task, struct map *all, int32_t broker)
+{
+    struct describe_share_group_offsets_request in = {
+        .groups = describe_share_group_offsets_group_array(&task->arena, (int32_t)all->count)};
+    MAP_FOR_EACH (entry, all) {
+        struct copied_queue *q = entry->value;
+        if (q->source.broker != broker)
+            continue;
+        q->source.broker = -1;
+        in.groups[in.groups_count++] =
+            (struct describe_share_group_offsets_group){q->source.id, .topics_count = -1};
+    }
+    const struct describe_share_group_offsets_response *out =
+        task_ask(task, broker, API_DESCRIBE_SHARE_GROUP_OFFSETS, &in);
+    FOR_EACH (g, out != NULL ? out->groups : NULL, out != NULL ? out->groups_count : 0) {
+        struct copied_queue *q = map_find(all, g->group_id);
+        if (q != NULL && (g->error_code == ERR_NONE || g->error_code == ERR_GROUP_ID_NOT_FOUND))
+            q->starts = g;
+        else
+            task_denied(task, g->error_code,
+                        (const char *)arena_printf(&task->arena,
+                                                   "the offsets of share group " SLICE_FMT,
+                                                   SLICE_ARG(g->group_id))
+                            .data,
+                        "DESCRIBE on it. Or add --without queues");
+    }
+}
+
+static void watermarks_read(struct mirror_task *task, struct map *all, struct progress *out)
+{
+    const struct image_topic **topics =
+        TASK_ARRAY(task, const struct image_topic *, task->img->topics_count);
+    struct map seen = {0};
+    int32_t count = 0;
+    MAP_FOR_EACH (entry, all) {
+        const struct copied_queue *q = entry->value;
+        for (int32_t i = 0; q->starts != NULL && i < q->starts->topics_count; i++) {
+            const struct image_topic *topic =
+                image_find_topic(task->img, q->starts->topics[i].topic_name);
+            if (task_owns(task, topic) && map_put(&seen, topic->name, task) == NULL)
+                topics[count++] = topic;
+        }
+    }
+    map_deinit(&seen);
+    if (count > 0)
+        progress_gather(task, topics, count, false, out);
+}
+
+/* --- Comparing and writing --- */
+
+static void start_compare(struct mirror_task *task, struct copied_queue *q,
+                          const struct image_topic *topic,
+                          const struct describe_share_group_offsets_partition *there,
+                          const struct progress *progress)
+{
+    int32_t index = there->partition_index;
+    const struct image_share *row = image_find_share(task->img, q->source.id, topic->id, index);
+    const struct mirror_progress_partition *p = progress_find(progress, topic->id, index);
+    int64_t start =
+        bounds_group_offset(topic, index, there->start_offset, p != NULL ? p->high_watermark : -1);
+    bool follows = topic_is_mirrored(topic);
+    if (image_find_partition(topic, index) == NULL) {
+        q->doubtful = true;
+        return;
+    }
+    q->unknown = q->unknown || there->error_code != ERR_NONE || (follows && p == NULL);
+    q->behind = q->behind || (follows && start < there->start_offset && (p == NULL || p->lag != 0));
+    if (there->error_code != ERR_NONE || start < 0 || (row != NULL && row->start_offset == start))
+        return;
+    bool further = follows && (row == NULL || (!q->here.has_members && start > row->start_offset));
+    if (q->here.is_copy || !q->here.exists || further)
+        q->put.shares[q->put.shares_count++] = (struct command_share){
+            topic->id, index, state_partition_choose(task->img, topic, index), start};
+    else
+        q->overtaken = true;
+}
+
+static void queue_compare(struct mirror_task *task, struct copied_queue *q,
+                          const struct progress *progress)
+{
+    int32_t room = 0;
+    FOR_EACH (t, q->starts->topics, q->starts->topics_count)
+        room += t->partitions_count;
+    q->put = put_begin(task, q->source.id, room);
+    q->here = local_read(task->parts, task->img, task->name, q->source.id);
+    q->put.reset = !q->here.has_members;
+    FOR_EACH (t, q->starts->topics, q->starts->topics_count) {
+        const struct image_topic *topic = image_find_topic(task->img, t->topic_name);
+        bool ours = task_owns(task, topic) && pair_copies_offsets(topic);
+        q->reads_ours = q->reads_ours || ours;
+        q->doubtful = q->doubtful || (topic == NULL && topics_choose(task, t->topic_name));
+        FOR_EACH (p, t->partitions, ours ? t->partitions_count : 0)
+            start_compare(task, q, topic, p, progress);
+    }
+    if (q->reads_ours && q->source.has_members && q->here.has_members)
+        task_problem(task,
+                     "Share group " SLICE_FMT
+                     " has members in both clusters, so its jobs are done twice.",
+                     SLICE_ARG(q->source.id));
+}
+
+/* A queue that the source has deleted must not hold records here. */
+static void deleted_follow(struct mirror_task *task, const struct copied_queue *q)
+{
+    int count;
+    const struct image_share *rows = image_shares_of(task->img, q->source.id, &count);
+    struct delete_shares c = {q->put.slot, q->put.slot_epoch, q->source.id,
+                              TASK_ARRAY(task, struct uuid, count), 0};
+    struct map seen = {0};
+    FOR_EACH (t, q->starts->topics, q->starts->topics_count)
+        map_put(&seen, t->topic_name, task);
+    FOR_EACH (row, rows, count) {
+        const struct image_topic *topic = image_find_topic_by_id(task->img, row->topic_id);
+        if (is_following(topic, task->name) && map_put(&seen, topic->name, task) == NULL)
+            c.topic_ids[c.topic_ids_count++] = topic->id;
+    }
+    map_deinit(&seen);
+    if (c.topic_ids_count > 0)
+        task_submit(task, COMMAND(delete_shares, &c), "delete offsets of share group",
+                    q->source.id);
+}
+
+static bool group_create(struct mirror_task *task, struct copied_queue *q)
+{
+    struct slice id = q->source.id;
+    struct group_share g;
+    struct buffer state = {0};
+    const char *why = !shares_enabled(task->img) ? "share groups are switched off here"
+                      : id.size > GROUP_ID_MAX   ? "its id is too long"
+                      : offsets_are_ours(task->parts, id, false)
+                          ? "another kind of group has its id here"
+                          : NULL;
+    if (why != NULL)
+        return task_problem(task, "Share group " SLICE_FMT " is not copied, because %s.",
+                            SLICE_ARG(id), why);
+    group_share_init(&g);
+    group_share_encode(&g, self_stamp_ms(task->parts->self), &state);
+    struct put_group c = {q->put.slot, q->put.slot_epoch, id, buffer_slice(&state)};
+    task_submit(task, COMMAND(put_group, &c), "create share group", id);
+    local_see(&q->here, id, &g);
+    buffer_deinit(&state);
+    group_share_deinit(&g);
+    return true;
+}
+
+static void queue_write(struct mirror_task *task, struct copied_queue *q)
+{
+    if (q->here.is_copy)
+        deleted_follow(task, q);
+    if (q->put.shares_count == 0 || (!q->here.exists && !group_create(task, q)))
+        return;
+    if (!q->here.is_copy && !q->here.has_members && !q->overtaken)
+        ledger_put(task, LEDGER_QUEUE, q->source.id, slice_from_text(q->here.epoch));
+    task_submit(task, COMMAND(put_shares, &q->put), "copy the offsets of share group",
+                q->source.id);
+}
+
+static const char *wait_reason(const struct copied_queue *q)
+{
+    if (q->starts == NULL)
+        return "the source does not give its offsets";
+    if (q->source.has_members && (q->reads_ours || q->starts->topics_count == 0))
+        return "it has members at the source";
+    return q->unknown || q->behind || (q->doubtful && q->waiting->waited_ms < PATIENCE_MS) ? NOT_YET
+                                                                                           : NULL;
+}
+
+/* The settings are here before a new queue is, and before its members come. */
+static void source_read(struct mirror_task *task, struct map *all)
+{
+    struct slice *new = TASK_ARRAY(task, struct slice, all->count);
+    int32_t count = 0;
+    MAP_FOR_EACH (entry, all) {
+        struct copied_queue *q = entry->value;
+        int rows;
+        if (q->source.broker >= 0)
+            broker_ask(task, all, q->source.broker);
+        (void)image_shares_of(task->img, q->source.id, &rows);
+        if (q->starts != NULL && (rows == 0 || q->waiting != NULL))
+            new[count++] = q->source.id;
+    }
+    (void)group_settings_copy(task, new, count);
+    (void)task_refresh(task);
+}
+
+bool queue_starts_copy(struct mirror_task *task, const struct queues_round *round)
+{
+    struct map all = {0};
+    struct progress progress = {0};
+    bool whole = true;
+    FOR_EACH (it, round->listed, task_copies(task, "queues") ? round->listed_count : 0)
+        queue_add(task, &all, *it);
+    unlisted_add(task, &all, round->reached);
+    FOR_EACH (w, round->waiting, round->waiting_count) {
+        struct copied_queue *q = w->open ? map_remove(&all, w->id) : map_find(&all, w->id);
+        if (q != NULL)
+            q->waiting = w;
+    }
+    source_read(task, &all);
+    watermarks_read(task, &all, &progress);
+    MAP_FOR_EACH (entry, &all) {
+        struct copied_queue *q = entry->value;
+        q->unknown = q->starts == NULL || !is_coordinated(task, q->source.id);
+        if (!q->unknown) {
+            queue_compare(task, q, &progress);
+            queue_write(task, q);
+        }
+        whole = whole && !q->unknown;
+    }
+    bool written = task_wait(task);
+    MAP_FOR_EACH (entry, &all) {
+        const struct copied_queue *q = entry->value;
+        if (q->waiting != NULL)
+            q->waiting->held = written ? wait_reason(q) : NOT_YET;
+    }
+    progress_deinit(&progress);
+    map_deinit(&all);
+    return whole && written;
+}
+
+/* --- Changes of sides --- */
+
+void queue_starts_hand_over(struct mirror_task *task)
+{
+    int count;
+    const struct image_share *rows = image_shares(task->img, &count);
+    struct slice last = SLICE_NULL;
+    FOR_EACH (row, rows, count) {
+        const struct image_topic *topic = image_find_topic_by_id(task->img, row->topic_id);
+        if (slice_equal(row->group, last) || !task_owns(task, topic) ||
+            topic->mirror->state != MIRROR_SEALED || !is_chosen(task, row->group))
+            continue;
+        struct local l = local_read(task->parts, task->img, task->name, row->group);
+        ledger_put(task, LEDGER_QUEUE, row->group, slice_from_text(l.epoch));
+        last = row->group;
+    }
+}
+
+struct mirror_facts_queue *queue_starts_list(struct mirror_task *task, int32_t *count)
+{
+    int rows_count;
+    const struct image_share *rows = image_shares(task->img, &rows_count);
+    struct mirror_facts_queue *all = TASK_ARRAY(task, struct mirror_facts_queue, rows_count);
+    *count = 0;
+    FOR_EACH (row, rows, rows_count)
+        if (row->start_offset >= 0 &&
+            task_owns(task, image_find_topic_by_id(task->img, row->topic_id)))
+            all[(*count)++] = (struct mirror_facts_queue){row->group, row->topic_id, row->partition,
+                                                          row->start_offset};
+    return all;
+}
+
+/* `earlier` has a start for each row. */
+static void group_lower(struct mirror_task *task, const struct image_share *rows, int count,
+                        const int64_t *earlier, const struct map *ends)
+{
+    struct put_shares c = put_begin(task, rows->group, count);
+    bool is_copy = local_read(task->parts, task->img, task->name, rows->group).is_copy;
+    FOR_EACH (row, rows, count) {
+        const struct command_mirrored *t = map_find(ends, MAP_KEY(row->topic_id));
+        int64_t start = is_copy ? earlier[row - rows] : row->start_offset;
+        if (t != NULL && row->partition < t->ends_count && start >= 0)
+            c.shares[c.shares_count++] =
+                (struct command_share){row->topic_id, row->partition, row->state_partition,
+                                       MIN(start, t->ends[row->partition].offset)};
+    }
+    if (c.shares_count > 0)
+        task_submit(task, COMMAND(put_shares, &c), "set back share group", c.group);
+}
+
+bool queue_starts_lower(struct mirror_task *task, const struct command_mirrored *ends,
+                        int32_t count, const struct mirror_facts_response *point)
+{
+    int all, some = 0;
+    const struct image_share *rows = image_shares(task->img, &all);
+    int64_t *earlier = TASK_ARRAY(task, int64_t, all);
+    struct map by_id = {0};
+    FOR_EACH (t, ends, count)
+        map_put(&by_id, MAP_KEY(t->topic_id), (void *)t);
+    for (int i = 0; i < all; i++)
+        earlier[i] = rows[i].start_offset;
+    FOR_EACH (q, point != NULL ? point->queues : NULL, point != NULL ? point->queues_count : 0) {
+        const struct image_share *row =
+            image_find_share(task->img, q->group, q->topic_id, q->partition);
+        if (row != NULL)
+            earlier[row - rows] = MIN(row->start_offset, q->start_offset);
+    }
+    for (int i = 0; count > 0 && i < all; i += some) {
+        (void)image_shares_of(task->img, rows[i].group, &some);
+        group_lower(task, rows + i, some, earlier + i, &by_id);
+    }
+    map_deinit(&by_id);
+    return task_wait(task);
+}

@@ -1,0 +1,142 @@
+/* A failover: the copy says what it gives up, and takes writes. It never asks the source. */
+#include "broker/features/mirror/metadata/queue_starts.h"
+#include "broker/features/mirror/progress.h"
+#include "broker/features/mirror/promotion/failover_points.h"
+#include "broker/features/mirror/promotion/promote.h"
+#include "broker/features/mirror/promotion/sites.h"
+#include "proto/base/logging.h"
+
+#define POINT_AGE_MS_MAX 60000
+
+struct losses {
+    int64_t lacking, removed; /* offsets */
+    bool uncounted;           /* a partition has no leader that answers */
+};
+
+static void losses_tell(struct mirror_task *task, const struct image_topic *topic,
+                        const struct progress *progress, const struct command_mirrored *cut,
+                        struct losses *sum)
+{
+    int64_t lag = 0, lag_ms = 0, removed = 0;
+    bool known = true;
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        const struct mirror_progress_partition *p = progress_find(progress, topic->id, i);
+        known = known && p != NULL && p->lag >= 0;
+        sum->uncounted = sum->uncounted || p == NULL;
+        if (p == NULL)
+            continue;
+        lag += MAX(MIN(p->source_end - p->end, INT32_MAX), 0);
+        lag_ms = MAX(lag_ms, p->lag_ms);
+        removed += cut != NULL ? MAX(p->end - cut->ends[i].offset, 0) : 0;
+        if (cut == NULL && p->stable < p->high_watermark)
+            task_note(task,
+                      "Topic " SLICE_FMT
+                      ", partition %d, has open transactions from offset %lld. They are "
+                      "aborted, even if they were committed in another partition.",
+                      SLICE_ARG(topic->name), i, (long long)p->stable);
+    }
+    sum->lacking += lag;
+    sum->removed += removed;
+    if (!known)
+        task_note(task, "It is not known what topic " SLICE_FMT " lacks.", SLICE_ARG(topic->name));
+    else if (lag > 0 || lag_ms > 0)
+        task_note(task,
+                  "Topic " SLICE_FMT
+                  " lacks %lld offsets that the source was known to have, and maybe more "
+                  "of the last %.1f s.",
+                  SLICE_ARG(topic->name), (long long)lag, (double)lag_ms / 1000);
+    if (removed > 0)
+        task_note(task, "Topic " SLICE_FMT " goes back by %lld offsets, which are set aside.",
+                  SLICE_ARG(topic->name), (long long)removed);
+}
+
+/* Topics that go back to the point, and those that keep all. */
+struct plan {
+    const struct image_topic **cut, **whole;
+    struct command_mirrored *ends; /* of `cut` */
+    int32_t cut_count, whole_count;
+    struct losses losses;
+};
+
+static struct plan plan_make(struct mirror_task *task, const struct image_topic **topics,
+                             int32_t count, const struct mirror_facts_response *point)
+{
+    struct progress progress;
+    struct plan p = {TASK_ARRAY(task, const struct image_topic *, count),
+                     TASK_ARRAY(task, const struct image_topic *, count),
+                     .ends =
+                         point != NULL ? failover_point_cuts(task, point, topics, count) : NULL};
+    progress_gather(task, topics, count, false, &progress);
+    for (int32_t i = 0; i < count; i++) {
+        bool cuts = point != NULL && p.ends[i].ends_count > 0;
+        losses_tell(task, topics[i], &progress, cuts ? &p.ends[i] : NULL, &p.losses);
+        if (cuts) {
+            p.ends[p.cut_count] = p.ends[i];
+            p.cut[p.cut_count++] = topics[i];
+            continue;
+        }
+        p.whole[p.whole_count++] = topics[i];
+        if (point != NULL)
+            task_note(task,
+                      "Topic " SLICE_FMT
+                      " was stopped, so it is not in the failover point. It keeps its records.",
+                      SLICE_ARG(topics[i]->name));
+    }
+    progress_deinit(&progress);
+    task_note(task,
+              "In all, %s%lld copied offsets are set aside, and %lld are known to be missing.",
+              p.losses.uncounted && point != NULL ? "at least " : "", (long long)p.losses.removed,
+              (long long)p.losses.lacking);
+    return p;
+}
+
+/* Once the topics are stopped, no later offset is copied, and consumers have no new records. */
+static bool go_back(struct mirror_task *task, const struct plan *p,
+                    const struct mirror_facts_response *point)
+{
+    struct change_mirrored c = {
+        .from = PAIR_FOLLOWS, .state = MIRROR_STOPPED, .reason = POINT_REASON};
+    states_change(task, p->cut, p->cut_count, c);
+    if (!task_wait(task) || !task_refresh(task))
+        return false;
+    brokers_await(task);
+    if (!failover_point_restore_offsets(task, point, p->cut, p->cut_count) || !task_refresh(task) ||
+        !queue_starts_lower(task, p->ends, p->cut_count, point))
+        return false;
+    c.state = MIRROR_PROMOTED;
+    c.cuts = true;
+    c.topics = p->ends;
+    states_change(task, p->cut, p->cut_count, c);
+    return task_wait(task);
+}
+
+bool sites_failover(struct mirror_task *task, const struct image_topic **topics, int32_t count,
+                    struct failover how)
+{
+    const struct mirror_facts_response *point = how.consistent ? failover_point_read(task) : NULL;
+    if (how.consistent && point == NULL)
+        return false;
+    if (how.consistent)
+        failover_point_tell(task);
+    struct plan p = plan_make(task, topics, count, point);
+    int64_t age_ms = point != NULL ? point->heard_ms - point->taken_ms : 0;
+    if (age_ms > (how.point_age_ms_max > 0 ? how.point_age_ms_max : POINT_AGE_MS_MAX) &&
+        (p.losses.removed > 0 || p.losses.uncounted))
+        return task_problem(task,
+                            "The failover point was %lld ms old when the source last answered, and "
+                            "%lld copied offsets would be set aside. Fail over without "
+                            "--consistent, or allow that with --max-age.",
+                            (long long)age_ms, (long long)p.losses.removed);
+    if (how.dry)
+        return true;
+    LOG_WARN("failing over", "mirror=" SLICE_FMT " topics=%d consistent=%d", SLICE_ARG(task->name),
+             count, how.consistent);
+    if (p.cut_count > 0 && !go_back(task, &p, point))
+        return false;
+    if (p.whole_count > 0)
+        states_change(task, p.whole, p.whole_count,
+                      (struct change_mirrored){.from = PAIR_FOLLOWS,
+                                               .state = MIRROR_PROMOTED,
+                                               .reason = FAILOVER_REASON});
+    return task_wait(task);
+}

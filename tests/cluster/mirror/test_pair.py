@@ -1,0 +1,219 @@
+"""What passes a change of sides, and what a command gives up. Each site is one node."""
+import json
+
+import pytest
+
+import backups
+import moves
+from millrace_cluster import until
+from raw import groups
+from tiers import Tier, tier_settings
+
+LOADING = 14
+
+
+class Site(moves.Side):
+    def __init__(self, make_cluster, folder, name):
+        super().__init__(make_cluster(1, **moves.GUARDED, **tier_settings(folder / name),
+                                      group_share_assignment_interval_ms=0))
+        self.name, self.tier = name, Tier(self.cluster, folder / name)
+
+    def mirror(self, verb, *words, **options):
+        if verb in ("create", "reverse", "failback"):
+            words += "--source", self.other.bootstrap()
+        return self.run("mirror", verb, self.other.name, *words, **options)
+
+    def said(self, text):
+        self.await_sentence(self.other.name, text)
+
+    def await_values(self, topic, values):
+        until(lambda: self.run("consume", topic, "-e", status=None).split() == [*map(str, values)],
+              60, f"the records of {topic} in {self.name}")
+
+    def point(self):
+        return self.run("cluster", "sql", "SELECT hex(value) FROM mirror_points").lower()
+
+    def await_point(self, group, topic):
+        """Waits for a failover point that is newer than this call."""
+        self.other.commit(group, topic, 0)
+        until(lambda: group.encode().hex() in self.point(), 60, "a newer point")
+
+
+@pytest.fixture
+def sites(make_cluster, tmp_path):
+    east, west = (Site(make_cluster, tmp_path, name) for name in ("east", "west"))
+    east.other, west.other = west, east
+    east.create("orders")
+    east.send("orders", range(10))
+    return east, west
+
+
+def test_rights_quotas_and_offsets_follow_the_new_site(sites):
+    east, west = sites
+    east.allow("bob", "orders")
+    east.run("quota", "set", "producer_byte_rate=1000000", "--for-user", "bob")
+    east.commit("readers", "orders", 10)
+    west.mirror("create")
+    east.mirror("reverse", "--yes")
+    west.run("acl", "remove", "bob", "--topic", "orders", "--yes")
+    west.run("quota", "set", "producer_byte_rate=2000000", "--for-user", "bob")
+    west.commit("readers", "orders", 1)
+    west.mirror("reverse", "--yes")
+    for site in sites:
+        quota = json.loads(site.run("quota", "list", "--json"))["quotas"]["producer_byte_rate"]
+        assert (site.acls("bob"), quota, site.committed("readers", "orders").offset) == (
+            [], 2000000, 1)
+
+
+def test_options_pass_every_change_of_sides(sites):
+    east, west = sites
+    options = {"consistent=true", "bytes.per.second=9000000", "topics=ord.*", "without=quotas"}
+    west.mirror("create", "--consistent", "--rate", 9000000, "--topics", "ord.*",
+                "--without", "quotas")
+    east.mirror("reverse", "--yes")
+    assert options <= set(east.mirror("status", status=None).split())
+    east.mirror("failover", "--yes")
+    assert "Run millrace mirror failback there" in east.mirror("failback", "--yes", status=1)
+    west.mirror("failback", "--yes")
+    assert options <= set(west.mirror("status", status=None).split())
+
+
+def test_a_queue_keeps_its_backlog_and_its_settings(sites):
+    east, west = sites
+    east.run("config", "set", "group", "workers", "share.auto.offset.reset=earliest",
+             "share.delivery.count.limit=7")
+    assert east.work("workers", "orders", 2) == ["0", "1"]
+    west.mirror("create")
+    east.mirror("reverse", "--yes")
+    assert west.group_settings("workers")["share.delivery.count.limit"] == "7"
+    assert west.work("workers", "orders", 3) == ["2", "3", "4"]
+    west.run("config", "set", "group", "workers", "share.delivery.count.limit=8")
+    west.mirror("reverse", "--yes")
+    assert east.group_settings("workers")["share.delivery.count.limit"] == "8"
+    assert east.work("workers", "orders", 5) == [*"56789"]
+    east.run("group", "delete", "workers", "--yes")
+    until(lambda: west.queue_starts("workers") == [], what="the deletion of the queue")
+
+
+def test_a_deleted_topic_does_not_hold_the_point_back(sites):
+    east, west = sites
+    east.create("gone")
+    east.send("gone", ["last"])
+    west.mirror("create", "--consistent")
+    west.await_values("gone", ["last"])
+    east.run("topic", "delete", "gone", "--yes")
+    east.send("orders", range(10, 20))
+    west.await_point("later", "orders")
+    east.cluster.kill(1)
+    assert "gone was stopped" in west.mirror("failover", "--consistent", "--yes")
+    west.await_values("orders", range(20))
+    west.await_values("gone", ["last"])
+
+
+def test_a_failover_counts_first_and_refuses_an_old_point(sites):
+    east, west = sites
+    east.create("paused")
+    east.run("config", "set", "group", "workers", "share.auto.offset.reset=earliest")
+    east.work("workers", "orders", 4)
+    west.mirror("create", "--consistent")
+    until(lambda: b"workers".hex() in west.point(), 60, "a point with the queue")
+    west.mirror("pause", "paused")
+    west.said("no newer consistent point")
+    east.send("orders", range(10, 17))
+    east.work("workers", "orders", 8)
+    west.await_values("orders", range(17))
+    until(lambda: west.queue_starts("workers") == [12])
+    assert "7 copied offsets would be set aside" in west.mirror(
+        "failover", "--consistent", "--max-age", 1, "--yes", status=1)
+    allowed = "failover", "--consistent", "--max-age", 3600000
+    for words, status in (["--dry-run"], 0), ([], 2):
+        said = west.mirror(*allowed, *words, status=status)
+        assert "orders goes back by 7 offsets" in said and " s old" in said
+    assert west.states("east")["orders"] == "following"
+    west.mirror(*allowed, "--yes")
+    assert west.work("workers", "orders", 6) == [*"456789"]
+
+
+def test_after_a_failover_no_group_waits_and_a_second_writer_is_reported(sites):
+    east, west = sites
+    east.commit("readers", "orders", 5)
+    west.mirror("create")
+    until(lambda: west.committed("readers", "orders").offset == 5)
+    east.cluster.pause(1)
+    try:
+        west.mirror("failover", "--yes")
+        with west.cluster.connect(1) as conn:
+            assert LOADING not in [groups.join_group(conn, it).error for it in ("readers", "new")]
+    finally:
+        east.cluster.resume(1)
+    assert west.status("east")["state"] == "failed-over"
+    west.said("Both clusters take writes to topic orders")
+    east.send("orders", "abc")
+    assert "In all, 3 offsets are set aside" in east.mirror("failback", "--dry-run")
+    assert "There are no mirrors" in east.run("mirror", "status")
+
+
+@pytest.fixture
+def restored(sites, tmp_path):
+    """East has gone back from 20 records to 10, and has written 15 others."""
+    east, west = sites
+    east.allow("bob", "orders")
+    backups.millrace("backup", east.cluster, 1, tmp_path / "backup")
+    east.run("acl", "remove", "bob", "--topic", "orders", "--yes")
+    east.send("orders", range(10, 20))
+    west.mirror("create")
+    west.await_values("orders", range(20))
+    backups.restore(east.cluster, {1: tmp_path / "backup"})
+    east.send("orders", "x" * 15)
+    until(lambda: "was restored" in west.mirror("status", status=None)
+          or "x" in west.values("orders"), 60)
+    assert west.values("orders") == [*map(str, range(20))] and west.acls("bob") == []
+    return sites
+
+
+def test_a_restored_site_gets_its_records_back_from_its_copy(restored):
+    east, west = restored
+    west.mirror("failover", "--yes")
+    assert "has 15 offsets that the other cluster never got" in east.mirror("failback", "--yes")
+    east.await_values("orders", range(20))
+    until(lambda: east.acls("bob") == [])
+
+
+def test_a_copy_follows_a_restored_site_on_request_but_never_splices(restored, tmp_path):
+    east, west = restored
+    assert "goes back by 10 offsets" in west.mirror("resume", "--cut", "--dry-run")
+    assert "was restored" in west.mirror("status", status=1)
+    west.mirror("resume", "--cut", "--yes")
+    west.await_values("orders", [*range(10), *"x" * 15])
+    backups.restore(east.cluster, {1: tmp_path / "backup"})
+    east.send("orders", "y" * 30)
+    west.said("was restored")
+    assert "to other records" in west.mirror("resume", "--cut", "--yes", status=1)
+    assert "y" not in west.values("orders")
+
+
+def test_tiers_pass_a_failover_and_the_failback(sites):
+    east, west = sites
+    for topic in "even", "ahead":
+        east.tier.create_topic(topic, replicas=1)
+        east.send(topic, range(5))
+    west.mirror("create")
+    for topic in "even", "ahead":
+        assert west.settings(topic)["remote.storage.enable"] == "true"
+        for site in sites:
+            site.tier.await_only_in_store(topic, 5)
+    west.mirror("failover", "--yes")
+    west.set("even", "local.retention.ms", "3600000")
+    west.set("even", "remote.copy.lag.ms", "0")
+    east.send("ahead", ["only-in-east"])
+    east.tier.await_only_in_store("ahead", 6)
+    for topic in "even", "ahead":
+        west.send(topic, [5, 6])
+    west.tier.await_uploaded("even", 7)
+    said = east.mirror("failback", "--yes")
+    assert "ahead is copied anew" in said and "Topic even" not in said
+    for topic in "even", "ahead":
+        east.await_values(topic, range(7))
+    until(lambda: east.settings("even")["local.retention.ms"] == "3600000")
+    east.run("topic", "undelete", "ahead", "--as", "former")
+    east.await_values("former", [*range(5), "only-in-east"])
