@@ -106,6 +106,12 @@ target_compile_definitions(sim_mirror PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_mirror PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_mirror generated)
 
+add_executable(sim_sites cli.c journal.c sites/run.c
+               ${CMAKE_SOURCE_DIR}/broker/features/mirror/promotion/pair.c)
+target_compile_definitions(sim_sites PRIVATE MILLRACE_MUTANTS)
+target_link_libraries(sim_sites PRIVATE sim_mutable mr_proto)
+add_dependencies(sim_sites generated)
+
 # A fixed set of seeds, so that the result depends only on the commit. Sanitizer builds run fewer
 # seeds in the same time. tests/sim/run tries new seeds.
 if(ASAN OR TSAN)
@@ -114,7 +120,7 @@ else()
   set(SIM_SEEDS 300)
 endif()
 foreach(program sim sim_txn sim_quorum sim_groups sim_compaction sim_mirror sim_shares sim_homes
-                sim_tier sim_flush)
+                sim_tier sim_flush sim_sites)
   add_test(NAME ${program}_seeds COMMAND ${program} --seeds 1 ${SIM_SEEDS})
   set_tests_properties(${program}_seeds PROPERTIES LABELS sim TIMEOUT 600)
 endforeach()
@@ -189,6 +195,7 @@ finds_mutants(sim_compaction 80-1 81-45 82-128 83-2474 84-158)
 finds_mutants(sim_tier 140-1 141-1 142-1 143-1 144-32 145-67 146-28 147-1 148-1 149-9
               170-3 171-117)
 finds_mutants(sim_mirror 100-1 101-1 102-1 103-1 104-28 105-1 106-1 107-74 108-225 109-1 110-2)
+finds_mutants(sim_sites 111-1 112-3 113-1 114-4 115-26 116-1 117-1 118-1)
 finds_mutants(sim_groups 20-1 30-4 40-3)
 finds_mutants(sim_quorum 14-16 24-17 25-4 45-1 46-6 47-79 62-14 63-8 64-3)
 finds_mutants(sim_shares 120-1 121-1 122-61 123-2 124-2 125-1 126-2 127-3 128-1 129-1
