@@ -1,8 +1,5 @@
 """Compares a site with the promises, as a client sees it. It changes nothing there."""
-from model import LOCAL, TIER
 from sites import Finding, Refused, eventually, expect
-
-OF_THE_TIER = (TIER, LOCAL, "remote.log.delete.on.disable")
 
 
 def some(values):
@@ -78,10 +75,10 @@ def access(site, promises):
 
 def one_topic(site, name, topic, is_copy):
     records(site, name, topic)
-    promised = {k: v for k, v in topic.settings.items() if not (is_copy and k in OF_THE_TIER)}
+    promised = topic.copied_settings() if is_copy else topic.settings
     found = site.settings("topic", name)  # a mirror adds its source's defaults
     same(site, "settings", {key: found.get(key) for key in promised}, promised)
-    if topic.queue and not is_copy:
+    if topic.queue:
         jobs(site, name, topic)
 
 

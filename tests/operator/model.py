@@ -20,7 +20,7 @@ class Queue:
     """The share group of one topic. Jobs are named by their values."""
     settings: dict
     waiting: set = field(default_factory=set)
-    may_repeat: set = field(default_factory=set)  # finished, but before a restore
+    may_repeat: set = field(default_factory=set)  # finished, but before a restore or a turn
 
 
 @dataclasses.dataclass
@@ -40,6 +40,10 @@ class Topic:
     @property
     def compacted(self):
         return self.settings.get("cleanup.policy") == "compact"
+
+    def copied_settings(self):
+        """A copy has the local retention only while the tier is on."""
+        return {key: value for key, value in self.settings.items() if self.tiered or key != LOCAL}
 
     def needed(self):
         """The records that no compaction may remove."""
@@ -79,15 +83,13 @@ class Backup:
 
 
 class World:
-    def __init__(self, folder, avoided):
+    def __init__(self, folder):
         self.folder = folder
-        self.avoided = avoided  # keys of known.py
         self.promises = Promises()
         self.site = None  # takes the writes
         self.copy = None  # mirrors it
         self.lost = None  # was lost in a failover
-        self.lost_topics = {}  # the numbers of its topics that can follow again, by name
-        self.turned = False  # the copy has taken the writes before
+        self.lost_topics = {}  # the numbers of its topics, by name
         self.backup = None  # of single nodes
         self.saved = None  # the last backup of the whole cluster
         self.kept = {}  # deleted topics that can come back, by name

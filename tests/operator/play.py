@@ -13,7 +13,6 @@ import tempfile
 import time
 
 from compare import compare
-from known import KNOWN
 from model import World
 from sites import Finding, Refused
 from steps import STEPS, possible
@@ -89,7 +88,7 @@ def take_steps(world, plan, run, verbose):
 
 def play(plan, options):
     run = Run()
-    world = World(pathlib.Path(tempfile.mkdtemp(prefix="operator-")), KNOWN.keys() - options.meet)
+    world = World(pathlib.Path(tempfile.mkdtemp(prefix="operator-")))
     try:
         take_steps(world, plan, run, options.verbose)
     except Finding as finding:
@@ -152,7 +151,6 @@ def arguments():
     add("--minutes", type=float, default=0, help="begin fresh seeds for so long")
     add("--steps", action="append", default=[], help="play these steps, as a finding prints them")
     add("--length", type=int, default=12, help="steps of a seed (default: 12)")
-    add("--meet", action="append", default=[], choices=KNOWN, help="do not avoid this known fault")
     add("--shorten", type=float, default=10, metavar="MINUTES", help="for a finding (default: 10)")
     add("--keep", action="store_true", help="keep the nodes' files after a finding")
     add("-v", "--verbose", action="store_true", help="print each step")

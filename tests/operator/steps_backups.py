@@ -8,6 +8,7 @@ from model import Backup
 from sites import Refused, eventually, expect, millrace, offers, rows
 from steps import step, when
 from steps_clients import finish_jobs
+from steps_sites import beside_a_copy
 from steps_topics import delete, remove
 
 
@@ -92,10 +93,11 @@ def go_back(w, backup, exact):
 
 
 def may_restore(w):
-    return not w.lost and not (w.copy and "source" in w.avoided)
+    return not w.lost
 
 
 @step("backups", when(lambda w: w.backup and may_restore(w)), 2, lingers=True)
+@beside_a_copy
 def restore(w):
     backup = w.backup
     first, *others = backup.folders.values()
@@ -106,6 +108,7 @@ def restore(w):
 
 @step("backups", lambda w: [(n,) for n in w.site.nodes if n <= w.site.size and may_restore(w)],
       0.7, lingers=True)
+@beside_a_copy
 def restore_from_store(w, node):
     """Topics without a tier come back empty, and the command has to say so. One that is still
     leaving its tier comes back in part, so the operator deletes it."""
@@ -136,6 +139,7 @@ def save(w):
 @step("backups", lambda w: [(n, how) for n in w.saved.nodes for how in ("exact", "newest")
                             if n <= w.site.size] if w.saved and may_restore(w) else [], 2,
       lingers=True)
+@beside_a_copy
 def restore_saved(w, node, how):
     """Unless it is refused, `newest` also brings the later records of tiered topics."""
     w.site.rest()

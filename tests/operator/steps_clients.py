@@ -59,21 +59,16 @@ def transact(w, name, end):
         promise(w, w.topics[name], records)
 
 
-def administered(w):
-    return w.sites() if w.turned and "rights" in w.avoided else [w.site]
-
-
 @step("clients", topics(lambda t: t.records, "first", "last"))
 def commit(w, name, where):
     topic = w.topics[name]
     record = topic.needed()[0 if where == "first" else -1]
 
-    def reset(site):  # a copy may not have that offset yet
+    def reset(site):
         done = site.ask("group", "reset", "readers", "-t", f"{name}:{record.partition}",
                         "--to", record.offset + 1, "-y")
         expect(done[0]["new"] == record.offset + 1, "offsets", f"{site.name} answers {done}")
-    for site in administered(w):
-        eventually(lambda: reset(site))
+    eventually(lambda: reset(w.site))
     topic.offsets[record.partition] = record.offset + 1
 
 
@@ -160,12 +155,10 @@ def acl(w, name):
         elif any(row["principal"] == f"User:{name}" for row in site.ask("acl", "list")):
             site.ask("acl", "remove", name, "read", "-t", "*", "-y")
     w.promises.acls ^= {name}
-    for site in administered(w):
-        eventually(lambda: attempt(site))
+    eventually(lambda: attempt(w.site))
 
 
 @step("access", when(lambda w: True, *USERS))
 def quota(w, name):
     w.promises.quotas[name] = rate = 1000000 + w.number()
-    for site in administered(w):
-        site.do("quota", "set", f"producer_byte_rate={rate}", "--for-user", name)
+    w.site.do("quota", "set", f"producer_byte_rate={rate}", "--for-user", name)

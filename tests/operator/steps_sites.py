@@ -1,9 +1,12 @@
 """A second site. A mirror is named after its source."""
-from compare import OF_THE_TIER, compare
-from sites import Refused, Site, eventually
+import copy
+import functools
+
+from compare import compare, same
+from sites import Finding, Refused, Site, eventually, expect
 from steps import step, when
-from steps_clients import USERS, finish_jobs, new_records, send, user_set
-from steps_topics import note_settings, remove
+from steps_clients import USERS, new_records, send, user_set
+from steps_topics import remove
 
 
 def users_copy(w):
@@ -14,37 +17,47 @@ def users_copy(w):
 @step("sites", when(lambda w: w.topics and not w.copy and not w.lost, 1, 3), 6)
 def mirror(w, size):
     w.copy = Site(w.folder, "west" if w.site.name == "east" else "east", size)
-    w.turned, w.kept = False, {}
+    w.kept = {}
     w.copy.start(*w.copy.nodes)
     w.copy.settle()
     w.copy.do("mirror", "create", w.site.name, "--source", w.site.bootstrap())
     users_copy(w)
 
 
+def starts(site, name):
+    found = site.ask("queue", "describe", f"workers-{name}")[0]["partitions"]
+    expect(all(p["start"] is not None for p in found), "jobs", f"{site.name} has {found}")
+    return {p["partition"]: p["start"] for p in found}
+
+
 def prepare(w):
-    """The operator waits until the copy has everything."""
+    """The operator waits until the copy has everything. Of a queue that is the start, so jobs that
+    were finished out of turn come again."""
     compare(w.copy, w.promises, is_copy=True)
-    if "queues" in w.avoided:
-        finish_jobs(w)
-        for topic in w.topics.values():
-            topic.queue = None
-        for row in w.site.do("queue", "list"):
-            w.site.do("group", "delete", row["group"], "-y")
+    for name, topic in w.topics.items():
+        if topic.queue:
+            eventually(lambda: same(w.copy, "jobs", starts(w.copy, name), starts(w.site, name)))
+            first = eventually(lambda: starts(w.site, name))
+            topic.queue.may_repeat |= {r.value for r in topic.records
+                                       if r.offset is None or r.offset >= first[r.partition]}
 
 
 def turn(w):
-    w.site, w.copy, w.turned = w.copy, w.site, True
+    w.site, w.copy = w.copy, w.site
     w.backup = w.saved = None
-    for name, topic in w.topics.items():
-        if "tiers" in w.avoided:
-            there = eventually(lambda: w.site.settings("topic", name))
-            topic.settings = {k: v for k, v in topic.settings.items() if k not in OF_THE_TIER}
-            note_settings(topic, {k: v for k, v in there.items() if k in OF_THE_TIER})
+    for topic in w.topics.values():
+        topic.settings = topic.copied_settings()
 
 
-def mirror_delete(site, name):
-    if any(row["name"] == name for row in site.do("mirror", "status")):
-        site.do("mirror", "delete", name, "--force", "-y")
+def await_problem(site, text):
+    def look():
+        try:
+            site.ask("mirror", "status")
+        except Refused as said:
+            if text in str(said):
+                return
+        raise Finding("silence", f"{site.name} does not say: {text}")
+    eventually(look)
 
 
 def has_copy(w):
@@ -54,11 +67,7 @@ def has_copy(w):
 @step("sites", when(has_copy), 3)
 def reverse(w):
     prepare(w)
-    try:
-        w.site.ask("mirror", "reverse", w.copy.name, "--source", w.copy.bootstrap(), "-y")
-    except Refused:
-        mirror_delete(w.site, w.copy.name)
-        raise
+    w.site.ask("mirror", "reverse", w.copy.name, "--source", w.copy.bootstrap(), "-y")
     turn(w)
 
 
@@ -73,6 +82,13 @@ def promote(w):
     w.copy = None
 
 
+def take_over(w, lost_topics):
+    w.copy.do("mirror", "failover", w.site.name, "-y")
+    w.lost_topics = {name: topic.number for name, topic in lost_topics.items()}
+    turn(w)
+    w.lost, w.copy = w.copy, None
+
+
 @step("sites", when(has_copy, "even", "behind"))
 def fail_over(w, how):
     """If the copy is behind, the lost site has records that must never show again."""
@@ -84,36 +100,48 @@ def fail_over(w, how):
     w.site.end()
     w.copy.start(*w.copy.nodes)
     w.copy.settle()
-    w.copy.do("mirror", "failover", w.site.name, "-y")
-    w.lost_topics = {name: topic.number for name, topic in w.topics.items() if not topic.tiered}
-    turn(w)
-    w.lost, w.copy = w.copy, None
+    take_over(w, w.topics)
 
 
-def access_clear(site):
-    for row in site.do("acl", "list"):
-        site.do("acl", "remove", row["principal"].removeprefix("User:"), "read", "-t", "*", "-y")
-    for row in site.do("quota", "list"):
-        site.do("quota", "unset", "producer_byte_rate", "--for-user", row["user"])
-    for row in site.do("group", "list"):
-        site.do("group", "delete", row["group"], "-y")
+def beside_a_copy(restore):
+    """The copy of a restored site has to keep all that it has, and to say why. It takes over."""
+    @functools.wraps(restore)
+    def run(w, *args):
+        if not w.copy:
+            restore(w, *args)
+            return
+        prepare(w)
+        better, promises, w.copy = w.copy, copy.deepcopy(w.promises), None
+        try:
+            restore(w, *args)
+        finally:
+            w.copy = better
+        w.site.settle()
+        compare(w.site, w.promises)
+        await_problem(w.copy, "was restored")
+        w.site.end()
+        restored, w.promises = w.topics, promises
+        take_over(w, restored)
+    return run
+
+
+def lacks_deletion(w, name):
+    """A copy that has missed records keeps those before them, though its source has none left."""
+    return any(there["first_offset"] > here["first_offset"]
+               for there, here in zip(w.site.partitions(name), w.copy.partitions(name)))
 
 
 @step("sites", when(lambda w: w.lost and w.topics), 4)
 def fail_back(w):
-    """As the manual says, topics that cannot follow again are deleted first."""
+    """A mirror deletes no topic, so the operator repeats such deletions."""
     w.copy, w.lost = w.lost, None
     w.copy.start(*w.copy.nodes)
     w.copy.settle()
     for name in (row["topic"] for row in w.copy.do("topic", "list") if not row["internal"]):
-        if name not in w.topics or w.lost_topics.get(name) != w.topics[name].number:
+        if (name not in w.topics or w.lost_topics.get(name) != w.topics[name].number
+                or lacks_deletion(w, name)):
             remove(w.copy, name)
-    if "rights" in w.avoided:
-        access_clear(w.copy)
-    if any(w.lost_topics.get(name) == topic.number for name, topic in w.topics.items()):
-        w.copy.do("mirror", "failback", w.site.name, "--source", w.site.bootstrap(), "-y")
-    else:
-        w.copy.do("mirror", "create", w.site.name, "--source", w.site.bootstrap())
+    w.copy.do("mirror", "failback", w.site.name, "--source", w.site.bootstrap(), "-y")
     users_copy(w)
 
 
