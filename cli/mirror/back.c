@@ -8,6 +8,7 @@
 #include "proto/base/json.h"
 
 #define AT_ONCE 64 /* partitions; each holds one Fetch answer */
+#define TRIES   5  /* of the last step, because a leader may change just then */
 #define IDLE_MS 200
 #define COPY_MS 60000 /* how long it waits for the mirror at the end */
 
@@ -267,8 +268,10 @@ static int hand_over(struct going_back *g, bool named)
         status = nothing_is_left(g);
     if (status != STATUS_DONE && g->ways.count > 0 && step(g, "back-undo", &out) == STATUS_DONE)
         say(status, "the topics still take writes here");
-    if (status == STATUS_DONE)
-        status = step(g, "back-follow", &out);
+    if (status != STATUS_DONE)
+        return status;
+    for (int left = TRIES; (status = step(g, "back-follow", &out)) != STATUS_DONE && --left > 0;)
+        connections_renew(g->sides.here);
     if (status != STATUS_DONE)
         return status;
     FOR_EACH (it, out.findings, out.findings_count)

@@ -549,10 +549,11 @@ def test_a_queue_moves_here_and_back(here, source):
     for value in range(6):
         source.send("jobs", [value])
     source.run("config", "set", "group", "jobs", "share.auto.offset.reset=earliest")
-    assert source.work("jobs", "jobs", 2) == ["0", "1"]
+    assert [source.work("jobs", "jobs", 1) for _ in range(2)] == [["0"], ["1"]]
     here.begin("jobs")
     here.mirror("promote", "jobs", "--yes", "--keep-way-back")
     assert here.group_settings("jobs")["share.auto.offset.reset"] == "earliest"
-    assert here.work("jobs", "jobs", 2) == ["2", "3"]
+    left = "123" if moves.is_kafka_wanted() else "23"  # Kafka stores its start one step late
+    assert here.work("jobs", "jobs", len(left)) == [*left]
     here.mirror("back", "jobs", "--yes")
     assert source.work("jobs", "jobs", 2) == ["4", "5"]
