@@ -8,8 +8,9 @@
 /* The parsed schemas that the validation of one Produce request may hold. */
 #define SCHEMA_REQUEST_MEMORY_MAX (128 << 20)
 
+#define DECIMAL_DIGITS_MAX 1000 /* a longer one is shown as bytes */
+
 #define AVRO_NAME_MAX         1024    /* bytes, with the namespace */
-#define AVRO_PRECISION_MAX    1000    /* a decimal with more digits is shown as bytes */
 #define AVRO_ENCODE_STEPS_MAX 4000000 /* for a record, or for all defaults of a schema */
 
 /* Of JSON text, in brackets. A nested Avro record takes three or four. */

@@ -1,5 +1,6 @@
 /* The routes that show one schema or version. */
 #include "broker/features/registry/routes.h"
+#include "proto/formats/guid.h"
 
 #define UNCHARGED_BYTES 16384
 
@@ -43,13 +44,9 @@ static void text_put(struct decision *d, const struct image_schema *s,
 static void guid_put(struct buffer *b, struct uuid guid)
 {
     json_key(b, "guid");
-    for (int i = 0; i < 16; i++)
-        buffer_printf(b, "%s%02x",
-                      i == 0                            ? "\""
-                      : i >= 4 && i <= 10 && i % 2 == 0 ? "-"
-                                                        : "",
-                      guid.bytes[i]);
-    buffer_append(b, "\"", 1);
+    json_open(b, '"');
+    guid_append(b, guid.bytes);
+    json_close(b, '"');
 }
 
 /* Empty fields are left out, because old clients refuse what they do not know. */

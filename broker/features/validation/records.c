@@ -3,6 +3,7 @@
 #include "broker/core/requests/access.h"
 #include "broker/features/validation/validation_internal.h"
 #include "proto/base/utf8.h"
+#include "proto/formats/guid.h"
 
 #define MESSAGE_BYTES_MAX  1024
 #define MESSAGES_BYTES_MAX (256 << 10) /* of a request; later records get a short one */
@@ -16,9 +17,7 @@ static void schema_name(struct validation *v, const struct envelope *e)
         return;
     }
     buffer_printf(&v->why, "has the schema ");
-    for (size_t i = 0; i < sizeof(e->guid); i++)
-        buffer_printf(&v->why, i >= 4 && i <= 10 && i % 2 == 0 ? "-%02x" : "%02x",
-                      e->guid.bytes[i]);
+    guid_append(&v->why, e->guid.bytes);
 }
 
 #define REFUSE(v, e, ...) (schema_name(v, e), buffer_printf(&(v)->why, __VA_ARGS__), false)

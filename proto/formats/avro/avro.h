@@ -83,11 +83,6 @@ bool avro_time_read(const struct avro_type *t, struct slice text, int64_t *out);
 void avro_bytes_write(const struct avro_type *t, struct slice bytes, struct buffer *json);
 bool avro_bytes_read(const struct avro_type *t, const struct json *value, struct buffer *out);
 
-/* --- decimal.c --- */
-
-bool avro_decimal_write(const struct avro_type *t, struct slice bytes, struct buffer *json);
-bool avro_decimal_read(const struct avro_type *t, struct slice text, struct buffer *out);
-
 /* --- text.c --- */
 
 /* Reads a schema's JSON, which may have comments. Numbers get the text that Java gives them. */

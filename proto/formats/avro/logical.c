@@ -8,6 +8,8 @@
 #include "proto/base/vec.h"
 #include "proto/formats/avro/avro.h"
 #include "proto/formats/calendar.h"
+#include "proto/formats/decimal.h"
+#include "proto/formats/guid.h"
 
 #define NANOS 1000000000
 
@@ -52,7 +54,7 @@ static int64_t number_at(const struct json *map, const char *key, int64_t max)
 
 static void decimal_find(struct avro_type *t)
 {
-    int precision = (int)number_at(t->source, "precision", AVRO_PRECISION_MAX);
+    int precision = (int)number_at(t->source, "precision", DECIMAL_DIGITS_MAX);
     int scale = (int)number_at(t->source, "scale", precision);
     bool fits = t->kind == AVRO_BYTES ||
                 (t->kind == AVRO_FIXED && precision <= (8.0 * (double)t->count - 1) * log10(2));
@@ -117,18 +119,6 @@ bool avro_time_read(const struct avro_type *t, struct slice text, int64_t *out)
     return *out == value;
 }
 
-static void uuid_write(const uint8_t *bytes, struct buffer *json)
-{
-    char text[sizeof(UUID_SHAPE) - 1];
-    for (size_t i = 0; i < sizeof(text); bytes++) {
-        if (UUID_SHAPE[i] == '-')
-            text[i++] = '-';
-        text[i++] = "0123456789abcdef"[*bytes >> 4];
-        text[i++] = "0123456789abcdef"[*bytes & 15];
-    }
-    json_text(json, slice_of(text, sizeof(text)));
-}
-
 static bool uuid_read(struct slice text, struct buffer *out)
 {
     if (text.size != sizeof(UUID_SHAPE) - 1)
@@ -168,10 +158,12 @@ static bool duration_read(const struct json *value, struct buffer *out)
 void avro_bytes_write(const struct avro_type *t, struct slice bytes, struct buffer *json)
 {
     if (t->logical == &UUID) {
-        uuid_write(bytes.data, json);
+        json_open(json, '"');
+        guid_append(json, bytes.data);
+        json_close(json, '"');
     } else if (t->logical == &DURATION) {
         duration_write(bytes.data, json);
-    } else if (t->logical == NULL || !avro_decimal_write(t, bytes, json)) {
+    } else if (t->logical == NULL || !decimal_write(json, bytes, t->scale)) {
         json_open(json, '"');
         base64_append(json, bytes);
         json_close(json, '"');
@@ -183,7 +175,7 @@ bool avro_bytes_read(const struct avro_type *t, const struct json *value, struct
     if (t->logical == &DURATION)
         return duration_read(value, out);
     if (t->logical == &DECIMAL)
-        return value->text.size > 0 && avro_decimal_read(t, value->text, out);
+        return decimal_read(value->text, t->precision, t->scale, t->count, out);
     if (value->kind != JSON_STRING)
         return false;
     /* With its padding, so that few words are taken for base64. */

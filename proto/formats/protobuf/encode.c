@@ -2,12 +2,12 @@
  * Makes a record from JSON. Fields are written by their numbers, as Google's libraries do it, so
  * that a key has the same bytes and the same partition as an application's.
  */
-#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 
 #include "proto/base/base64.h"
 #include "proto/base/utf8.h"
+#include "proto/formats/decimal.h"
 #include "proto/formats/protobuf/record_internal.h"
 
 struct encoder {
@@ -58,37 +58,10 @@ static bool has_text(const struct json *value)
     return value->kind == JSON_STRING || value->kind == JSON_NUMBER;
 }
 
-/* Also 1.0 and 1e3, exactly. */
-static bool whole_parse(struct slice text, __int128 *out)
-{
-    bool negative = text.size > 0 && text.data[0] == '-', has_point = false;
-    int64_t digits = 0, places = 0, exponent = 0;
-    size_t at = negative;
-    for (*out = 0; at < text.size && tolower(text.data[at]) != 'e'; at++) {
-        if (text.data[at] == '.' && !has_point) {
-            has_point = true;
-            continue;
-        }
-        if (!isdigit(text.data[at]) || ++digits > 36)
-            return false;
-        *out = *out * 10 + text.data[at] - '0';
-        places += has_point;
-    }
-    if (at < text.size &&
-        !slice_to_number(slice_of(text.data + at + 1, text.size - at - 1), -99, 99, &exponent))
-        return false;
-    for (; places > exponent && *out % 10 == 0; places--)
-        *out /= 10;
-    for (; places < exponent && *out <= UINT64_MAX; places++)
-        *out *= 10;
-    *out = negative ? -*out : *out;
-    return digits > 0 && places == exponent;
-}
-
 static bool integer_read(enum pb_type type, const struct json *value, uint64_t *bits)
 {
     __int128 number;
-    return has_text(value) && whole_parse(value->text, &number) &&
+    return has_text(value) && decimal_read_whole(value->text, &number) &&
            pb_integer_encode(type, number, bits);
 }
 

@@ -2,8 +2,8 @@
 #include <ctype.h>
 #include <stdio.h>
 
-#include "proto/formats/avro/avro.h"
 #include "proto/formats/calendar.h"
+#include "proto/formats/decimal.h"
 #include "proto/formats/protobuf/record_internal.h"
 
 #define NANOS_MAX      999999999
@@ -129,9 +129,8 @@ static bool time_parse(struct slice text, struct buffer *out)
 static bool decimal_show(const struct pb_item *items, size_t count, struct buffer *json)
 {
     int64_t scale = int32_of(items, count, 3);
-    bool is_plain = scale >= 0 && scale <= AVRO_PRECISION_MAX;
-    struct avro_type type = {.scale = is_plain ? (int)scale : 0};
-    if (!avro_decimal_write(&type, pb_item_bytes(item_of(items, count, 1)), json))
+    bool is_plain = scale >= 0 && scale <= DECIMAL_DIGITS_MAX;
+    if (!decimal_write(json, pb_item_bytes(item_of(items, count, 1)), is_plain ? (int)scale : 0))
         return false;
     if (!is_plain)
         buffer_printf(json, "e%lld", (long long)-scale);
@@ -146,13 +145,12 @@ static bool decimal_parse(struct slice text, struct buffer *out)
         size++;
     const uint8_t *point = memchr(text.data, '.', size);
     int64_t places = point != NULL ? text.data + size - point - 1 : 0, exponent = 0;
-    if (places > AVRO_PRECISION_MAX ||
+    if (places > DECIMAL_DIGITS_MAX ||
         (size < text.size && !slice_to_number(slice_of(text.data + size + 1, text.size - size - 1),
                                               places - INT32_MAX, places - INT32_MIN, &exponent)))
         return false;
-    struct avro_type type = {.scale = (int)places, .precision = AVRO_PRECISION_MAX};
     struct pb_opened opened = pb_open(out, 1, PB_WIRE_SIZED);
-    bool valid = avro_decimal_read(&type, slice_of(text.data, size), out);
+    bool valid = decimal_read(slice_of(text.data, size), DECIMAL_DIGITS_MAX, (int)places, 0, out);
     pb_close(out, opened);
     put_unless_zero(out, 3, places - exponent);
     return valid;

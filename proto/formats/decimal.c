@@ -1,10 +1,13 @@
-/* A decimal is stored as a whole number in two's complement, the highest byte first. */
+/* Turns decimals into text, and back. */
+#include "proto/formats/decimal.h"
+
 #include <openssl/bn.h>
 #include <openssl/crypto.h>
 
-#include "proto/formats/avro/avro.h"
+#include "proto/base/json.h"
+#include "proto/formats/limits.h"
 
-#define BYTES_MAX (AVRO_PRECISION_MAX / 2)
+#define BYTES_MAX (DECIMAL_DIGITS_MAX / 2)
 
 static void negate(uint8_t *bytes, size_t size)
 {
@@ -59,28 +62,28 @@ static void insert(struct buffer *b, size_t behind, char c, size_t count)
     b->size += count;
 }
 
-bool avro_decimal_write(const struct avro_type *t, struct slice bytes, struct buffer *json)
+bool decimal_write(struct buffer *json, struct slice bytes, int scale)
 {
-    size_t digits = 0, scale = (size_t)t->scale;
+    size_t digits = 0, places = (size_t)scale;
     bytes = shortest(bytes);
     if (bytes.size > BYTES_MAX)
         return false;
     whole_write(bytes, bytes.size > 0 && bytes.data[0] >= 0x80, json);
     while (digits < json->size && is_digit(json->data[json->size - 1 - digits]))
         digits++;
-    if (digits <= scale)
-        insert(json, digits, '0', scale + 1 - digits);
-    if (scale > 0)
-        insert(json, scale, '.', 1);
+    if (digits <= places)
+        insert(json, digits, '0', places + 1 - digits);
+    if (places > 0)
+        insert(json, places, '.', 1);
     return true;
 }
 
-/* Gives the digits of the number times 10^scale, behind one zero. Nothing is rounded. */
-static bool digits_read(const struct avro_type *t, struct slice text, struct buffer *digits)
+/* Gives the digits of the number times 10^scale, behind one zero and before a NUL. */
+static bool digits_read(struct slice text, int precision, int scale, struct buffer *digits)
 {
-    int64_t zeros = t->scale, exponent = 0;
+    int64_t zeros = scale, exponent = 0;
     bool has_point = false;
-    size_t i = 0;
+    size_t sign = text.size > 0 && text.data[0] == '-', i = sign;
     buffer_append(digits, "0", 1);
     for (; i < text.size && (is_digit(text.data[i]) || (text.data[i] == '.' && !has_point)); i++) {
         zeros -= has_point;
@@ -89,7 +92,7 @@ static bool digits_read(const struct avro_type *t, struct slice text, struct buf
         else if (text.data[i] != '0' || digits->size > 1)
             buffer_append(digits, text.data + i, 1);
     }
-    if (i == (size_t)has_point)
+    if (i == sign + has_point)
         return false;
     if (i < text.size && ((text.data[i] | 0x20) != 'e' ||
                           !slice_to_number(slice_of(text.data + i + 1, text.size - i - 1),
@@ -98,19 +101,18 @@ static bool digits_read(const struct avro_type *t, struct slice text, struct buf
     zeros = digits->size > 1 ? zeros + exponent : 0;
     for (; zeros < 0 && digits->data[digits->size - 1] == '0'; zeros++)
         digits->size--;
-    if (zeros < 0 || (int64_t)digits->size - 1 + zeros > t->precision)
+    if (zeros < 0 || (int64_t)digits->size - 1 + zeros > precision)
         return false;
     insert(digits, 0, '0', (size_t)zeros);
     buffer_append(digits, "", 1);
     return true;
 }
 
-bool avro_decimal_read(const struct avro_type *t, struct slice text, struct buffer *out)
+bool decimal_read(struct slice text, int precision, int scale, size_t size_min, struct buffer *out)
 {
     struct buffer digits = {0};
-    size_t sign = text.size > 0 && text.data[0] == '-';
     BIGNUM *number = NULL;
-    if (digits_read(t, slice_of(text.data + sign, text.size - sign), &digits))
+    if (digits_read(text, precision, scale, &digits))
         CHECK(BN_dec2bn(&number, (const char *)digits.data) > 0);
     buffer_deinit(&digits);
     if (number == NULL)
@@ -118,11 +120,22 @@ bool avro_decimal_read(const struct avro_type *t, struct slice text, struct buff
     uint8_t bytes[BYTES_MAX] = {0};
     size_t size = 1 + (size_t)BN_bn2bin(number, bytes + 1);
     BN_free(number);
-    if (sign)
+    if (text.data[0] == '-')
         negate(bytes, size);
     struct slice value = shortest(slice_of(bytes, size));
-    if (t->kind == AVRO_FIXED && t->count > value.size && t->count <= BYTES_MAX)
-        insert(out, 0, (char)bytes[0], t->count - value.size);
+    if (size_min > value.size && size_min <= BYTES_MAX)
+        insert(out, 0, (char)bytes[0], size_min - value.size);
     buffer_append_slice(out, value);
     return true;
+}
+
+bool decimal_read_whole(struct slice text, __int128 *out)
+{
+    struct buffer digits = {0};
+    bool good = digits_read(text, 20, 0, &digits);
+    *out = 0;
+    for (const uint8_t *at = digits.data; good && *at != 0; at++)
+        *out = *out * 10 + (text.data[0] == '-' ? '0' - *at : *at - '0');
+    buffer_deinit(&digits);
+    return good;
 }
