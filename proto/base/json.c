@@ -1,10 +1,12 @@
 /* JSON for output that programs read, and for records that come back in. */
 #include "proto/base/json.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 
 #include "proto/base/base64.h"
+#include "proto/base/json_check.h"
 #include "proto/base/utf8.h"
 
 #define DEPTH_MAX 32
@@ -161,6 +163,8 @@ struct reader {
     const uint8_t *at, *end;
     int depth_max;
     bool is_strict;
+    struct buffer unescaped;
+    struct json *only; /* without an arena, it takes each value in turn */
 };
 
 static void skip_blanks(struct reader *r)
@@ -180,14 +184,14 @@ static bool take(struct reader *r, const char *word)
 
 static int hexadecimal(struct reader *r, uint32_t *out)
 {
-    char digits[5] = "", *end;
-    if (r->end - r->at < 4)
-        return -EINVAL;
-    memcpy(digits, r->at, 4);
-    *out = (uint32_t)strtoul(digits, &end, 16);
-    r->at += 4;
-    return end == digits + 4 && digits[0] != '-' && digits[0] != '+' && digits[0] != ' ' ? 0
-                                                                                         : -EINVAL;
+    char digits[5] = "";
+    for (int i = 0; i < 4; i++) {
+        if (r->at == r->end || !isxdigit(*r->at))
+            return -EINVAL;
+        digits[i] = (char)*r->at++;
+    }
+    *out = (uint32_t)strtoul(digits, NULL, 16);
+    return 0;
 }
 
 static int read_escape(struct reader *r, struct buffer *out)
@@ -216,21 +220,27 @@ static int read_escape(struct reader *r, struct buffer *out)
 
 static int read_string(struct reader *r, struct slice *out)
 {
-    struct buffer text = {0};
-    int rc = take(r, "\"") ? 0 : -EINVAL;
-    while (rc == 0 && !take(r, "\"")) {
+    buffer_clear(&r->unescaped);
+    if (!take(r, "\""))
+        return -EINVAL;
+    for (;;) {
         const uint8_t *from = r->at;
         while (r->at < r->end && *r->at != '"' && *r->at != '\\' && *r->at >= 0x20)
             r->at++;
-        buffer_append(&text, from, (size_t)(r->at - from));
-        if (take(r, "\\"))
-            rc = read_escape(r, &text);
-        else if (r->at == r->end || *r->at != '"')
-            rc = -EINVAL;
+        *out = slice_of(from, (size_t)(r->at - from));
+        if (take(r, "\""))
+            break;
+        buffer_append_slice(&r->unescaped, *out);
+        if (!take(r, "\\") || read_escape(r, &r->unescaped) < 0)
+            return -EINVAL;
     }
-    *out = arena_copy(r->arena, buffer_slice(&text));
-    buffer_deinit(&text);
-    return r->is_strict && !utf8_is_valid(*out) ? -EINVAL : rc;
+    if (r->unescaped.size > 0) {
+        buffer_append_slice(&r->unescaped, *out);
+        *out = buffer_slice(&r->unescaped);
+    }
+    if (r->arena != NULL)
+        *out = arena_copy(r->arena, *out);
+    return r->is_strict && !utf8_is_valid(*out) ? -EINVAL : 0;
 }
 
 static bool take_digits(struct reader *r)
@@ -287,7 +297,7 @@ static int read_items(struct reader *r, int depth, bool map, struct json **to)
 
 static struct json *read_value(struct reader *r, int depth)
 {
-    struct json *out = arena_alloc(r->arena, sizeof(*out));
+    struct json *out = r->only ?: arena_alloc(r->arena, sizeof(*out));
     skip_blanks(r);
     if (out == NULL || depth > r->depth_max || r->at == r->end)
         return NULL;
@@ -322,6 +332,7 @@ static struct json *read_whole(struct reader r, struct slice text, size_t *stop)
     struct json *out = read_value(&r, 0);
     if (out != NULL)
         skip_blanks(&r);
+    buffer_deinit(&r.unescaped);
     *stop = (size_t)(r.at - text.data);
     return r.at == r.end ? out : NULL;
 }
@@ -335,6 +346,12 @@ struct json *json_read_strict(struct arena *arena, struct slice text, int depth_
 {
     struct reader r = {.arena = arena, .depth_max = depth_max, .is_strict = true};
     return read_whole(r, text, stop);
+}
+
+bool json_is_valid(struct slice text, int depth_max, size_t *stop)
+{
+    struct reader r = {.depth_max = depth_max, .is_strict = true, .only = &(struct json){0}};
+    return read_whole(r, text, stop) != NULL;
 }
 
 struct json *json_read(struct arena *arena, struct slice text)

@@ -4,6 +4,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "proto/base/json_check.h"
 #include "proto/base/map.h"
 
 static void merge_repeated_keys(struct json *value)
@@ -59,6 +60,15 @@ struct json *format_json_read(struct arena *arena, struct slice text, struct buf
     else
         explain(text, stop, why);
     return value;
+}
+
+bool format_json_check(struct slice text, struct buffer *why)
+{
+    size_t stop;
+    bool good = json_is_valid(text, SCHEMA_JSON_DEPTH_MAX, &stop);
+    if (!good)
+        explain(text, stop, why);
+    return good;
 }
 
 bool format_real_read(const struct json *value, bool is_float, double *out)

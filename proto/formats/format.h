@@ -23,6 +23,7 @@ extern const struct format AVRO_FORMAT, PROTOBUF_FORMAT, JSON_SCHEMA_FORMAT;
 /* Reads strict JSON. Of a repeated key the last value counts, as in Java and Python. Returns NULL,
  * with the line and the column in `why`. Numbers point into `text`. */
 struct json *format_json_read(struct arena *arena, struct slice text, struct buffer *why);
+bool format_json_check(struct slice text, struct buffer *why);
 /* Takes a number, also in a string, and "NaN", "Infinity" and "-Infinity". False if it is too
  * large. */
 bool format_real_read(const struct json *value, bool is_float, double *out);

@@ -36,10 +36,14 @@ def test_a_record_must_be_json_but_need_not_fit(driver):
     schema = driver.parse("JSON", STRING)
     assert schema.decode(b'{"a":\n 12345678901234567890}') == '{"a":12345678901234567890}'
     assert schema.encode("[1, 2]") == b"[1,2]"
-    for body in b"", b"{} x", b'"\xff"':
+    for body in b"", b"{} x", b'"\xff"', rb'"\u0x41"', b'"\\u\t041"':
         for step in schema.decode, schema.check:
             with pytest.raises(Refused, match="line 1"):
                 step(body)
+
+
+def test_checking_a_record_needs_no_memory_for_its_values(driver):
+    driver.parse("JSON", {}).check(b"[" + b"0," * 1_200_000 + rb'{"\n":"a\tb"}]')
 
 
 @pytest.mark.parametrize("schema, said", [

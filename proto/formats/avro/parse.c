@@ -1,4 +1,5 @@
 /* Builds the types of a schema from its JSON, whose depth bounds the recursion. */
+#include "proto/base/json_check.h"
 #include "proto/base/map.h"
 #include "proto/base/vec.h"
 #include "proto/formats/avro/avro.h"
@@ -376,10 +377,8 @@ static bool types_check(struct parser *p)
 static bool print_check(struct parser *p, const struct avro_type *root)
 {
     struct buffer text = {0};
-    struct arena arena = {0};
     avro_print(root, SCHEMA_PRINTED, &text);
-    bool good = json_read_strict(&arena, buffer_slice(&text), SCHEMA_JSON_DEPTH_MAX, &(size_t){0});
-    arena_deinit(&arena);
+    bool good = json_is_valid(buffer_slice(&text), SCHEMA_JSON_DEPTH_MAX, &(size_t){0});
     buffer_deinit(&text);
     return good ||
            REFUSE(p, "the types are nested deeper than %d levels of JSON", SCHEMA_JSON_DEPTH_MAX);

@@ -32,11 +32,13 @@ static bool decode(const void *parsed, struct schema_record record, struct buffe
 {
     (void)parsed;
     struct arena arena;
+    if (json == NULL)
+        return format_json_check(record.body, why);
     if (!fits(record.body.size, why))
         return false;
     arena_init(&arena, SCHEMA_MEMORY_MAX);
     const struct json *value = format_json_read(&arena, record.body, why);
-    if (value != NULL && json != NULL)
+    if (value != NULL)
         json_write(json, value, false);
     arena_deinit(&arena);
     return value != NULL;
@@ -46,7 +48,7 @@ static bool encode(const void *parsed, struct slice message, const struct json *
                    struct buffer *out, struct buffer *why)
 {
     (void)parsed;
-    if (!slice_is_null(message)) {
+    if (message.size > 0) {
         buffer_printf(why, "only a Protobuf schema has messages to choose from");
         return false;
     }
