@@ -116,6 +116,20 @@ def test_a_refused_schema_has_a_place_and_a_reason(parse):
             parse(text)
 
 
+@pytest.mark.parametrize("flawed", [
+    "", P3 + "enum E { A = 0; reserved 3 to 2; }", P3 + "enum E { A = 1; B = 1; }",
+    P3 + "enum E { NONE = 0; } enum F { NONE = 0; }", P3 + "option optimize_for = 'SPEED';",
+    P3 + "message N { M a_b = 1; required M aB = 19000; reserved 1, 'aB'; option old = true; }"])
+def test_a_stored_schema_with_a_flaw_is_read_compared_and_imported(driver, parse, flawed):
+    text = flawed + "message M { int32 a = 1; }"
+    with pytest.raises(Refused):
+        parse(text)
+    stored = driver.parse("PROTOBUF", text, is_stored=True)
+    assert stored.decode(stored.encode({"a": 1}, "M")) == '{"a":1}'
+    assert driver.parse("PROTOBUF", stored.print("serialized"), is_stored=True).reads(stored)
+    parse(P3 + "import 'old'; message New { M m = 1; }", old=text)
+
+
 def test_a_file_sees_its_imports_and_their_public_ones(parse):
     text = P3 + "import 'a'; message M { B b = 1; }"
     parse(text, b="message B {}", a="import public 'b';")

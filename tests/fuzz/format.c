@@ -32,7 +32,7 @@ static void printing_is_stable(const struct schema *s, struct schema_source sour
     struct buffer first = {0}, second = {0};
     schema_print(s, form, &first);
     source.text = buffer_slice(&first);
-    if (first.size <= SCHEMA_TEXT_MAX) {
+    if (first.size <= SCHEMA_TEXT_MAX && !source.is_stored) {
         struct schema *again = parse(source);
         CHECK(again != NULL);
         schema_print(again, form, &second);
@@ -77,6 +77,10 @@ void fuzz_format(enum schema_type type, struct slice input)
     if (s == NULL) {
         source.imports = &import;
         source.imports_count = 1;
+        s = parse(source);
+    }
+    if (s == NULL) {
+        source = (struct schema_source){.type = type, .text = source.text, .is_stored = true};
         s = parse(source);
     }
     if (s != NULL) {

@@ -24,6 +24,11 @@ void pb_fail(struct pb_build *b, struct pb_place place, const char *fmt, ...)
     text_show(b->why, slice_from_text(reason), false);
 }
 
+bool pb_is_lenient(const struct pb_build *b)
+{
+    return b->is_stored || !slice_is_null(b->file->path);
+}
+
 bool pb_spend(struct pb_build *b, size_t steps)
 {
     size_t limit = b->arena->limit_bytes;

@@ -10,7 +10,7 @@
 struct pb_build {
     struct arena *arena;
     struct buffer *why;
-    bool failed;
+    bool failed, is_stored;
     size_t steps;
     uint32_t decls_count;
     struct pb_schema *schema;
@@ -22,6 +22,10 @@ struct pb_build {
 
 /* build.c */
 void pb_fail(struct pb_build *b, struct pb_place place, const char *fmt, ...) PRINTF(3, 4);
+/* For a fault that records can be read with. It passes in what a registry holds: a stored schema,
+ * or an import. */
+#define PB_FLAW(b, ...) (pb_is_lenient(b) ? (void)0 : pb_fail(b, __VA_ARGS__))
+bool pb_is_lenient(const struct pb_build *b);
 /* Counts steps, and checks the memory. False after any failure. */
 bool pb_spend(struct pb_build *b, size_t steps);
 bool pb_may_nest(struct pb_build *b, struct pb_place place, int depth);

@@ -38,7 +38,7 @@ static bool link_target(struct pb_build *b, const struct pb_decl *user, struct p
         pb_fail(b, user->place,
                 "the type '%.*s' of '%.*s' is unknown; declare it, or import its file",
                 PB_ARG(target->written), PB_ARG(user->name));
-    else if (found->file->visible_to != b->file)
+    else if (found->file->visible_to != b->file && !pb_is_lenient(b))
         pb_fail(b, user->place, "the type '%.*s' is declared in %.*s; import that file",
                 PB_ARG(target->written), PB_ARG(found->file->path));
     else if (found->kind == PB_IS_MESSAGE)
@@ -90,7 +90,7 @@ static void link_field(struct pb_build *b, struct pb_field *f)
     f->packed = f->label == PB_REPEATED && pb_is_number(f->wire) &&
                 pb_flag(&f->decl, "packed", OPTION_PACKED, b->file->is_proto3);
     f->has_presence = f->label != PB_REPEATED && (f->label != PB_NO_LABEL || f->oneof != NULL ||
-                                                  f->extend != NULL || f->type == PB_MESSAGE);
+                                                  f->extend != NULL || f->target.message != NULL);
     if (f->extend != NULL) {
         f->json_name = arena_printf(b->arena, "[%.*s]", SLICE_ARG(f->decl.full_name));
         if (link_target(b, &f->decl, &f->extend->target, false))

@@ -109,6 +109,8 @@ static void declare(struct pb_build *b, struct pb_decl *scope, struct pb_decl *d
         pb_fail(b, decl->place, "the full name of '%.*s' is longer than %d bytes",
                 PB_ARG(decl->name), PB_NAME_MAX);
     const struct pb_decl *other = pb_member_find(b, scope, decl->name);
+    if (other != NULL && decl->kind == PB_IS_CONSTANT && pb_is_lenient(b))
+        return;
     if (other != NULL)
         refuse_twice(b, decl, other);
     if (b->failed)

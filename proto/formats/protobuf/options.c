@@ -165,7 +165,7 @@ static void encode_value(struct interpreter *in, const struct pb_field *f,
     } else if (scalar_parse(f, o, &item)) {
         pb_put(&in->bytes, item);
     } else {
-        pb_fail(in->b, o->place, "the option '%.*s' needs a value of the type %.*s",
+        PB_FLAW(in->b, o->place, "the option '%.*s' needs a value of the type %.*s",
                 PB_ARG(f->decl.name), PB_ARG(pb_field_type_name(f)));
     }
 }
@@ -177,7 +177,7 @@ static void encode_option(struct interpreter *in, const struct pb_message *m,
     if (f != NULL)
         encode_value(in, f, o);
     else
-        pb_fail(in->b, o->place, "%.*s has no option '%.*s'", PB_ARG(m->decl.full_name),
+        PB_FLAW(in->b, o->place, "%.*s has no option '%.*s'", PB_ARG(m->decl.full_name),
                 PB_ARG(o->name));
 }
 

@@ -68,7 +68,7 @@ static void put_ranges(struct buffer *out, int32_t number, struct pb_ranges rang
             continue;
         struct pb_opened opened = pb_open(out, number, PB_WIRE_SIZED);
         pb_put_number(out, RANGE_START, range->first);
-        pb_put_number(out, RANGE_END, range->last + of_message);
+        pb_put_number(out, RANGE_END, (int64_t)range->last + of_message);
         put_options(out, RANGE_OPTIONS, &range->decl);
         pb_close(out, opened);
     }
@@ -86,8 +86,8 @@ static void put_enum(struct buffer *out, int32_t number, const struct pb_enum *e
 {
     struct pb_opened opened = open_decl(out, number, &e->decl);
     /* A normalized text has negative values before the zero, which clients would refuse. */
-    const struct pb_constant *first =
-        e->decl.file->is_proto3 ? pb_constant_find(e, 0) : e->constants.items[0];
+    const struct pb_constant *zero = e->decl.file->is_proto3 ? pb_constant_find(e, 0) : NULL;
+    const struct pb_constant *first = zero ?: e->constants.items[0];
     put_constant(out, first);
     PB_FOR_EACH (c, e->constants)
         if (c != first)

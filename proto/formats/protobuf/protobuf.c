@@ -102,7 +102,7 @@ static void import_options(struct loader *l)
 static const void *parse(struct arena *arena, const struct schema_source *source,
                          struct buffer *why)
 {
-    struct loader l = {.build = {.arena = arena, .why = why}};
+    struct loader l = {.build = {.arena = arena, .why = why, .is_stored = source->is_stored}};
     struct pb_build *b = &l.build;
     FOR_EACH (import, source->imports, source->imports_count)
         map_put(&l.references, import->name, (void *)import);

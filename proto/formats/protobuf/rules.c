@@ -12,6 +12,12 @@ static void refuse(struct pb_build *b, const struct pb_decl *decl, const char *r
             PB_ARG(decl->name), reason);
 }
 
+static void refuse_if_new(struct pb_build *b, const struct pb_decl *decl, const char *reason)
+{
+    if (!pb_is_lenient(b))
+        refuse(b, decl, reason);
+}
+
 static void add_ranges(struct pb_build *b, struct pb_ranges *all, struct pb_ranges more)
 {
     PB_FOR_EACH (range, more)
@@ -32,7 +38,7 @@ static void sort_ranges(struct pb_build *b, const struct pb_decl *owner, struct 
         else if (before != NULL && range->first <= before->last)
             reason = "overlaps another one";
         if (reason != NULL)
-            pb_fail(b, range->decl.place, "the range %d to %d of '%.*s' %s", range->first,
+            PB_FLAW(b, range->decl.place, "the range %d to %d of '%.*s' %s", range->first,
                     range->last, PB_ARG(owner->full_name), reason);
         before = range;
     }
@@ -44,24 +50,25 @@ static void check_enum(struct pb_build *b, const struct pb_enum *e)
     if (e->constants.count == 0)
         refuse(b, &e->decl, "needs at least one value");
     else if (b->file->is_proto3 && (e->constants.items[0]->number > 0 || !pb_constant_find(e, 0)))
-        refuse(b, &e->decl, "must begin with a value of 0 in proto3");
+        refuse_if_new(b, &e->decl, "must begin with a value of 0 in proto3");
     struct pb_ranges ranges = {0};
     add_ranges(b, &ranges, e->reserved);
     sort_ranges(b, &e->decl, &ranges);
     bool allows_aliases = pb_flag(&e->decl, "allow_alias", OPTION_ALLOW_ALIAS, false);
     PB_FOR_EACH (c, e->constants) {
         if (pb_range_find(ranges, c->number) != NULL)
-            refuse(b, &c->decl, "has a reserved number");
+            refuse_if_new(b, &c->decl, "has a reserved number");
         if (!allows_aliases && pb_constant_find(e, c->number) != c)
-            refuse(b, &c->decl, "has the number of another value; to allow it, set allow_alias");
+            refuse_if_new(b, &c->decl,
+                          "has the number of another value; to allow it, set allow_alias");
         if (slice_equals_text(c->decl.name, "option") ||
             slice_equals_text(c->decl.name, "reserved"))
-            refuse(b, &c->decl, "has a keyword as its name");
+            refuse_if_new(b, &c->decl, "has a keyword as its name");
     }
     PB_FOR_EACH (range, e->reserved) {
         const struct pb_constant *c = pb_constant_named(e, range->decl.name);
         if (c != NULL)
-            refuse(b, &c->decl, "has a reserved name");
+            refuse_if_new(b, &c->decl, "has a reserved name");
     }
 }
 
@@ -92,7 +99,7 @@ static void check_json_names(struct pb_build *b, const struct pb_message *m)
     struct map names = {0};
     PB_FOR_EACH (f, m->fields)
         if (map_put(&names, f->json_name, f) != NULL)
-            refuse(b, &f->decl, "has the same JSON name as another field");
+            refuse_if_new(b, &f->decl, "has the same JSON name as another field");
     map_deinit(&names);
 }
 
@@ -106,14 +113,14 @@ static void check_message(struct pb_build *b, struct pb_message *m)
     if (b->file->is_proto3)
         check_json_names(b, m);
     if (b->file->is_proto3 && m->extension_ranges.count > 0)
-        refuse(b, &m->decl, "cannot have extension ranges in proto3");
+        refuse_if_new(b, &m->decl, "cannot have extension ranges in proto3");
     PB_FOR_EACH (oneof, m->oneofs)
         if (oneof->fields.count == 0)
-            refuse(b, &oneof->decl, "needs at least one field");
+            refuse_if_new(b, &oneof->decl, "needs at least one field");
     PB_FOR_EACH (range, m->reserved) {
         const struct pb_decl *decl = pb_member_find(b, &m->decl, range->decl.name);
         if (decl != NULL && decl->kind == PB_IS_FIELD)
-            refuse(b, decl, "has a reserved name");
+            refuse_if_new(b, decl, "has a reserved name");
     }
     size_t required = 0;
     PB_FOR_EACH (f, m->fields)
@@ -124,19 +131,23 @@ static void check_message(struct pb_build *b, struct pb_message *m)
 }
 
 /* The fault functions return NULL if there is none. */
-static const char *number_fault(const struct pb_field *f, const struct pb_message *m)
+static const char *number_fault(const struct pb_field *f, const struct pb_range *range)
 {
-    const struct pb_range *range = pb_range_find(m->sorted_ranges, f->number);
     if (f->number < 1 || f->number > PB_NUMBER_MAX)
         return "needs a number from 1 to 536870911";
+    if (range == NULL && f->extend != NULL)
+        return "has a number outside the extension ranges of the message that it extends";
+    return NULL;
+}
+
+static const char *reservation_fault(const struct pb_field *f, const struct pb_range *range)
+{
     if (f->number >= 19000 && f->number <= 19999)
         return "has a number from 19000 to 19999, which Protobuf keeps for itself";
     if (range != NULL && range->reserved)
         return "has a reserved number";
     if (range != NULL && f->extend == NULL)
         return "has a number that is left to extensions";
-    if (range == NULL && f->extend != NULL)
-        return "has a number outside the extension ranges of the message that it extends";
     return NULL;
 }
 
@@ -179,7 +190,9 @@ static void check_field(struct pb_build *b, struct pb_field *f, struct map *numb
 {
     const struct pb_message *m =
         f->extend != NULL ? f->extend->target.message : (struct pb_message *)f->decl.scope;
-    const char *fault = number_fault(f, m) ?: syntax_fault(f) ?: form_fault(f);
+    const struct pb_range *range = pb_range_find(m->sorted_ranges, f->number);
+    const char *flaw = pb_is_lenient(b) ? NULL : reservation_fault(f, range) ?: syntax_fault(f);
+    const char *fault = number_fault(f, range) ?: flaw ?: form_fault(f);
     if (fault != NULL)
         refuse(b, &f->decl, fault);
     else if (f->written_default != NULL)
