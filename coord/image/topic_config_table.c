@@ -26,6 +26,8 @@ const struct topic_config topic_configs[] = {
      "Whether each key must have the id of a schema of its subject.", true},
     {"confluent.key.subject.name.strategy", CONFIG_STRING, PACKAGE "TopicNameStrategy", NULL, 0, 0,
      STRATEGIES("") " " STRATEGIES(PACKAGE), "How validation finds the subject of a key.", true},
+    {"confluent.schema.validation.context.name", CONFIG_STRING, "default", NULL, 0, 0, NULL,
+     "The context of the registry in which validation finds ids and subjects.", true},
     {"confluent.value.schema.validation", CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
      "Whether each value must have the id of a schema of its subject.", true},
     {"confluent.value.subject.name.strategy", CONFIG_STRING, PACKAGE "TopicNameStrategy", NULL, 0,

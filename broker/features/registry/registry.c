@@ -25,7 +25,9 @@ const struct schema_version *registry_find_in(const struct image *img, struct sl
                                               const struct envelope *named)
 {
     const struct schema_version *deleted = NULL;
-    const struct image_schema *s = registry_find(img, named);
+    const struct image_schema *s = named->has_guid
+                                       ? registry_find(img, named)
+                                       : schemas_find(img, subject_context(subject), named->id);
     while (s != NULL) {
         for (const struct schema_version *v = NULL;
              (v = schemas_uses(img, s, subject, v)) != NULL;) {

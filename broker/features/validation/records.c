@@ -54,6 +54,8 @@ static struct slice subject_of(struct validation *v, enum validated_part part, s
 {
     const struct validation_settings *settings = &v->parts[part].settings;
     buffer_clear(&v->subject);
+    if (settings->context.size > 0)
+        buffer_printf(&v->subject, ":." SLICE_FMT ":", SLICE_ARG(settings->context));
     if (settings->by_topic) {
         buffer_append_slice(&v->subject, v->topic);
         buffer_append(&v->subject, "-", 1);
@@ -67,8 +69,13 @@ static bool schema_accept(struct validation *v, enum validated_part part, const 
                           struct accepted_schema *out)
 {
     const struct validation_settings *settings = &v->parts[part].settings;
-    const struct image_schema *s = registry_find(v->img, e);
+    struct slice context = subject_context(subject_of(v, part, SLICE("")));
+    const struct image_schema *s =
+        e->has_guid ? registry_find(v->img, e) : schemas_find(v->img, context, e->id);
     *out = (struct accepted_schema){.has_guid = e->has_guid, .id = e->id, .guid = e->guid};
+    if (s == NULL && settings->context.size > 0)
+        return may_deny(v) &&
+               REFUSE(v, e, ", which is not in the context " SLICE_FMT, SLICE_ARG(context));
     if (s == NULL)
         return may_deny(v) &&
                REFUSE(v, e, ", which is not in this cluster's registry%s",
@@ -82,7 +89,8 @@ static bool schema_accept(struct validation *v, enum validated_part part, const 
     }
     const struct schema_version *version =
         registry_find_in(v->img, subject_of(v, part, out->record_name), e);
-    if (version == NULL) {
+    /* A JSON Schema's title could name another context. */
+    if (version == NULL || (!e->has_guid && !slice_equal(version->context, s->context))) {
         /* With ACLs, the client may have no right to learn that name. */
         struct slice name = access_is_checked(v->req) ? SLICE("<record name>") : out->record_name;
         struct slice subject = subject_of(v, part, name);

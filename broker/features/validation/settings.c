@@ -26,6 +26,14 @@ static bool contains(struct slice text, const char *word)
     return text.size > 0 && memmem(text.data, text.size, word, strlen(word)) != NULL;
 }
 
+static struct slice context_of(const struct image_topic *topic)
+{
+    struct slice name = setting(topic, "confluent.schema.validation.context.name");
+    if (name.size == 0 || slice_equals_text(name, "default"))
+        return SLICE("");
+    return name.data[0] == '.' ? slice_of(name.data + 1, name.size - 1) : name;
+}
+
 struct validation_settings validation_settings_of(const struct image_topic *topic,
                                                   enum validated_part part)
 {
@@ -36,6 +44,7 @@ struct validation_settings validation_settings_of(const struct image_topic *topi
         .checks_content = checks_content,
         .by_topic = slice_is_null(strategy) || contains(strategy, "Topic"),
         .by_record = contains(strategy, "Record"),
+        .context = context_of(topic),
     };
 }
 

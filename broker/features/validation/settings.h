@@ -8,6 +8,7 @@ enum validated_part { PART_KEY, PART_VALUE, PARTS };
 struct validation_settings {
     bool checks_id, checks_content;
     bool by_topic, by_record; /* what the subject is named after */
+    struct slice context;     /* without its dot; empty for the default one */
 };
 
 struct validation_settings validation_settings_of(const struct image_topic *topic,

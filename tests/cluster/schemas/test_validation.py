@@ -142,6 +142,16 @@ def test_a_subject_may_be_named_after_the_record(nodes, registry, topic, strateg
     assert found[2].endswith(f"subject {prefix}a.Second") and "no record name" in found[3]
 
 
+def test_a_topic_may_name_the_context_of_its_schemas(nodes, registry):
+    topic = nodes.create_topic("apart", **CONTENT, confluent_schema_validation_context_name=".shop")
+    registry.register("apart-value", '"boolean"')
+    own = registry.register(":.shop:apart-value", record())
+    other = registry.register(":.shop:other", record("Other"))
+    found = refusals(nodes, topic, [framed(own), framed(other), framed(other + 1)])
+    assert list(found) == [1, 2]
+    assert found[1].endswith("subject :.shop:apart-value") and found[2].endswith("context .shop")
+
+
 def test_requests_that_wait_for_schemas_and_for_roles_keep_their_order(nodes, registry):
     topic = nodes.create_topic("ordered", replicas=1, **CONTENT)
     leader = nodes.leader(topic)
