@@ -178,6 +178,27 @@ def test_requests_that_wait_for_schemas_and_for_roles_keep_their_order(nodes, re
     assert not refusals(nodes, topic, values)
 
 
+def test_an_idempotent_producer_loses_only_its_bad_batches(nodes, registry):
+    """Several batches are in flight behind each refused one, and the very first is refused."""
+    topic = nodes.create_topic("pipelined", **IDS)
+    number = registry.register(f"{topic}-value", record())
+    values = [framed(number if i % 8 else 9999, b"%d" % i) for i in range(24)]
+    producer = Producer({"bootstrap.servers": nodes.bootstrap(), "enable.idempotence": True,
+                         "batch.num.messages": 1})
+    errors, offsets = {}, []
+
+    def delivered(error, message):
+        errors[message.value()] = error and error.code()
+        if not error:
+            offsets.append(message.offset())
+
+    for value in values:
+        producer.produce(topic, value, partition=0, on_delivery=delivered)
+    assert producer.flush(60) == 0
+    assert [errors[value] for value in values] == ([INVALID_RECORD] + [None] * 7) * 3
+    assert offsets == list(range(21))
+
+
 def test_dead_letters_are_not_checked(nodes):
     nodes.create_topic("dlq.jobs", **CONTENT, errors_deadletterqueue_group_enable="true")
     queue = Queue(nodes, "jobs", errors_deadletterqueue_topic_name="dlq.jobs",
