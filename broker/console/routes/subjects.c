@@ -55,8 +55,9 @@ static bool subject_check(struct call *c, struct slice subject)
     if (call_ok(c) && !may_ask(c, subject))
         call_needs(c, ACL_TOPIC, topic_of(subject), ACL_READ);
     if (home_of(c) == SCHEMAS_NOWHERE)
-        call_fail(c, ERR_RESOURCE_NOT_FOUND,
-                  "This broker has neither schema.registry.listener nor schema.registry.url.");
+        call_fail(
+            c, ERR_RESOURCE_NOT_FOUND,
+            "This broker has no schema.registry.listener, and no usable schema.registry.url.");
     return call_ok(c);
 }
 

@@ -119,7 +119,7 @@ static int check_value(const struct config *c, struct config_given *g,
     bool secret = rule->type == CONFIG_PASSWORD;
     if (!secret && is_quoted(g->value) && !config_takes_anything(name->key))
         return config_refuse_given(g, secret, "the value without quotes");
-    if (secret && is_cut_off(g->value))
+    if (secret && is_cut_off(g->value) && !config_takes_anything(name->key))
         return config_refuse_given(g, secret, "\\n\\ at the end of each of its lines but the last");
     /* A text that has no default can be left empty. */
     bool not_set = *g->value == '\0' && config_is_text(name->key) && rule->default_value == NULL;

@@ -129,14 +129,16 @@ static char *empty_before(const struct config_given *g, const struct config_name
 bool config_takes_anything(enum config_key key)
 {
     return key == CONFIG_SOCKET_SEND_BYTES || key == CONFIG_SOCKET_RECEIVE_BYTES ||
-           key == CONFIG_REPLICA_RECEIVE_BYTES || key == CONFIG_REPLICA_FETCHERS;
+           key == CONFIG_REPLICA_RECEIVE_BYTES || key == CONFIG_REPLICA_FETCHERS ||
+           (key >= CONFIG_SR_URL && key <= CONFIG_SR_KEY_PASSWORD);
 }
 
 static const char *no_number(const struct config_given *g, const struct config_name *name,
                              char value[24])
 {
     int64_t n;
-    if (!config_takes_anything(name->key) || config_parse_number(name->key, g->value, &n) == 0)
+    if (!config_takes_anything(name->key) || config_is_text(name->key) ||
+        config_parse_number(name->key, g->value, &n) == 0)
         return NULL;
     if (name->key == CONFIG_REPLICA_FETCHERS) {
         snprintf(value, 24, "0");

@@ -30,7 +30,7 @@ char *config_value_usual(const struct topic_config *rule, const char *value) MUS
  * the value that counts instead, which the caller frees. Otherwise it returns NULL. */
 char *config_former_value(const struct config *c, const struct config_given *g,
                           const struct config_name *name) MUST_CHECK;
-/* True for socket buffers and fetchers. Released versions ignored them, so no value is refused. */
+/* Released versions ignored these keys, so no value is refused. */
 bool config_takes_anything(enum config_key key);
 /* Writes what would be allowed. */
 void config_value_right(const struct topic_config *rule, char *out, size_t size);

@@ -39,6 +39,9 @@ static enum error_code refuse(char reason[200], enum error_code code, const char
 
 bool config_is_only_stored(struct slice name)
 {
+    for (enum config_key key = CONFIG_SR_URL; key <= CONFIG_SR_KEY_PASSWORD; key++)
+        if (slice_equals_text(name, config_name(key)))
+            return true;
     return slice_equals_text(name, config_name(CONFIG_KERBEROS_RULES));
 }
 

@@ -22,7 +22,7 @@ struct kept {
 };
 
 struct sr_external {
-    struct sr_remote *remote; /* NULL: the settings are wrong */
+    struct sr_remote *remote;
     atomic_bool stopped;
     struct mutex lock;
     /* guarded by lock */
@@ -68,10 +68,6 @@ static bool recall(struct sr_external *x, struct slice path, int *status, struct
 int sr_external_get(struct sr_external *x, const char *path, bool remembers, struct buffer *answer)
 {
     int status = 0;
-    if (x->remote == NULL) {
-        buffer_printf(answer, "The broker's settings for " SR_URL " are wrong. Its log says why.");
-        return 0;
-    }
     if ((remembers && recall(x, slice_from_text(path), &status, answer)) ||
         recall(x, EVERY_PATH, &status, answer))
         return status;
@@ -97,15 +93,19 @@ static int start(const struct services *services, void **state)
     struct buffer why = {0};
     if (url == NULL || !services->config->is_broker)
         return 0;
-    struct sr_external *x = *state = mem_zalloc(sizeof(*x));
-    mutex_init(&x->lock);
+    struct sr_external *x = mem_zalloc(sizeof(*x));
     for (enum config_key key = CONFIG_SR_URL; key <= CONFIG_SR_KEY_PASSWORD; key++)
         if (config_text(services->config, key) != NULL)
             settings_put(&settings, config_name(key), config_text(services->config, key));
     struct sr_remote_options options = {.timeout_ms = TIMEOUT_MS, .stopped = &x->stopped};
-    if ((x->remote = sr_remote_new(&settings, options, &why)) == NULL)
-        LOG_WARN("cannot use schema.registry.url, so the console decodes no records",
-                 "reason=\"" SLICE_FMT "\"", SLICE_ARG(buffer_slice(&why)));
+    if ((x->remote = sr_remote_new(&settings, options, &why)) == NULL) {
+        LOG_WARN("cannot use schema.registry.url, so it is ignored", "reason=\"" SLICE_FMT "\"",
+                 SLICE_ARG(buffer_slice(&why)));
+        free(x);
+    } else {
+        mutex_init(&x->lock);
+        *state = x;
+    }
     properties_deinit(&settings.all);
     buffer_deinit(&why);
     return 0;

@@ -6,6 +6,7 @@ import json
 import socket
 import ssl
 import struct
+import urllib.request
 
 import pytest
 from confluent_kafka.schema_registry import (Schema, SchemaReference, SchemaRegistryClient,
@@ -80,7 +81,7 @@ def sale_in_avro(client, conf):
     client.register_schema("item", Schema(avro("Item", name=["null", "string"])))
     price = {"type": "bytes", "logicalType": "decimal", "precision": 30, "scale": 2}
     text = avro("Sale", id="long", item="Item", price=price,
-                  day={"type": "int", "logicalType": "date"})
+                day={"type": "int", "logicalType": "date"})
     value = {"id": LARGE, "item": {"name": "tëa"}, "day": datetime.date(2026, 2, 14),
              "price": PRICE}
     schema = Schema(text, "AVRO", [SchemaReference("Item", "item", 1)])
@@ -167,6 +168,33 @@ def test_input_is_encoded_as_people_write_it_up_to_the_first_misfit(nodes, tmp_p
     run(*produce, "--json", stdin=json.dumps(exported))
     (cut,) = search(api, "notes", json=".text contains end")["items"]
     assert cut["cut"] and len(cut["value_decoded"]["json"].encode()) <= 65536
+
+
+def test_downloads_and_exports_are_produced_again_with_the_same_bytes(nodes):
+    known, at = Registry(nodes, 1).register("raw-value", NOTE), ("--json", "-b", nodes.bootstrap())
+    header = "__value_schema_id", note(known, "")[:5]
+    write(nodes, "raw", (note(known, "k"), note(known, "a")), (None, b"\2b", header))
+    assert all(m["value_decoded"]["json"] for m in search(Api(nodes), "raw")["items"])
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+    url = f"http://127.0.0.1:{Api(nodes).port}/api/v1/topics/raw/messages/download"
+    with opener.open(url) as f:
+        run("produce", "raw", *at, stdin=f.read().decode() + run("consume", "raw", "-e", *at))
+    stored = [{**json.loads(line), "offset": 0}
+              for line in run("consume", "raw", "-e", *at).splitlines()]
+    assert stored == stored[:2] * 3
+
+
+def test_settings_that_were_meant_for_other_software_stop_nothing(make_cluster, tmp_path):
+    left = {"schema.registry.url": "mock://tests",
+            "schema.registry.ssl.truststore.location": f'"{tmp_path}/missing.jks"',
+            "schema.registry.ssl.key.password": "-----BEGIN"}
+    node = with_registry(make_cluster, 1, **left)
+    (tmp_path / "client").write_text("".join(f"{key}={value}\n" for key, value in left.items()))
+    at = "-F", tmp_path / "client", "-b", node.bootstrap()
+    run("config", "set", "broker", "default", "schema.registry.url=stored", *at)
+    write(node, "open", (None, note(Registry(node, 1).register("open-value", NOTE), "a")))
+    assert run("consume", "open", "-e", *at).endswith("a\n")
+    assert decoded(Api(node)) == ['{"text":"a"}']
 
 
 def test_a_group_does_not_pass_a_record_while_the_registry_is_away(nodes):
