@@ -73,7 +73,7 @@ static int plan_run(struct sr_session *to, const struct sr_plan *plan, bool dry,
     if (plan->conflicts > 0)
         return say(STATUS_REFUSED,
                    "nothing was imported, because records would be read with the wrong schema. "
-                   "Import into a registry that has not given out these ids and versions");
+                   "Import into a registry or a context that has not given out these ids");
     FOR_EACH (step, plan->steps.items, dry ? plan->steps.count : 0) {
         t.done[step->action]++;
         if (!json && step->action != SR_OPEN &&
@@ -85,7 +85,41 @@ static int plan_run(struct sr_session *to, const struct sr_plan *plan, bool dry,
     return status == STATUS_DONE && t.problems > 0 ? STATUS_REFUSED : status;
 }
 
-static int import(struct sr_session *from, struct sr_session *to, bool dry, bool json)
+/* Returns the ":.name:" that an address chooses. It is empty for the default context. */
+static struct slice context_of_url(struct arena *arena, const char *url)
+{
+    static const char PATH[] = "/contexts/";
+    const char *name = strstr(url, PATH);
+    name = name != NULL ? name + strlen(PATH) : "";
+    name += strspn(name, ":.");
+    int size = (int)strcspn(name, ":/, \t\r\n");
+    return size > 0 ? arena_printf(arena, ":.%.*s:", size, name) : SLICE("");
+}
+
+static void context_drop(struct slice *name, struct slice context)
+{
+    if (name->size > context.size && slice_equal(sr_context_of(*name), context))
+        *name = slice_of(name->data + context.size, name->size - context.size);
+}
+
+/* The context of the target's address gets the source's default context. But the target lists its
+ * subjects by their full names, which the plan would not find. */
+static void names_shorten(struct sr_contents *target, struct slice context)
+{
+    FOR_EACH (subject, target->subjects, target->count) {
+        if (!slice_equal(sr_context_of(subject->name), context))
+            continue;
+        context_drop(&subject->name, context);
+        FOR_EACH (v, subject->versions, subject->versions_count) {
+            v->subject = subject->name;
+            FOR_EACH (r, v->references, v->references_count)
+                context_drop(&r->subject, context);
+        }
+    }
+}
+
+static int import(struct sr_session *from, struct sr_session *to, const char *to_url, bool dry,
+                  bool json)
 {
     struct sr_contents source, target;
     if (!sr_contents_read(from, &source))
@@ -94,6 +128,7 @@ static int import(struct sr_session *from, struct sr_session *to, bool dry, bool
                                                        : "");
     if (!sr_contents_read(to, &target))
         return schemas_say(to, "cannot read the target");
+    names_shorten(&target, context_of_url(to->arena, to_url));
     struct sr_plan plan = sr_plan_make(from->arena, &source, &target);
     int status = plan_run(to, &plan, dry, json);
     sr_plan_deinit(&plan);
@@ -105,6 +140,8 @@ int run_schema_import(struct cluster *c, const struct args *a)
     struct schemas from = {0}, to = {0};
     struct settings settings = {0};
     const char *path = arg(a, "source-config");
+    if (strstr(a->words.items[0], "/contexts/") != NULL)
+        return say(STATUS_USAGE, "an import copies all contexts. Name the source without one");
     int status = path != NULL ? settings_read(&settings, path) : STATUS_DONE;
     settings_put(&settings, SR_URL, a->words.items[0]);
     if (status == STATUS_DONE)
@@ -112,7 +149,8 @@ int run_schema_import(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE)
         status = schemas_open(&to, c, a);
     if (status == STATUS_DONE)
-        status = import(&from.session, &to.session, arg(a, "dry-run") != NULL, c->json);
+        status = import(&from.session, &to.session, setting(&c->settings, SR_URL),
+                        arg(a, "dry-run") != NULL, c->json);
     schemas_close(&from);
     schemas_close(&to);
     properties_deinit(&settings.all);

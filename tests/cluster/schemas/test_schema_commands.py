@@ -106,6 +106,25 @@ def test_an_import_keeps_everything_and_can_be_repeated(make_cluster):
     assert everything(target) == before
 
 
+def test_an_import_into_a_context_compares_with_that_context(registry):
+    answers, into = {"/subjects": []}, ("--registry", f"{registry.url}/contexts/.moved")
+
+    def add(name, number, text, **more):
+        answers["/subjects"].append(name)
+        answers[f"/subjects/{name}/versions"] = [1]
+        answers[f"/subjects/{name}/versions/1"] = {"schema": text, "id": number, "version": 1,
+                                                   **more}
+
+    add("z", 1, avro("Z"))
+    add("y", 2, avro("Y", z="Z"), references=[{"name": "Z", "subject": "z", "version": 1}])
+    with other_registry(answers) as (url, _):
+        assert "2 copied" in run("schema", "import", url, *into)
+        assert "0 copied, 2 there" in run("schema", "import", url, *into)
+        add("x", registry.register(":.moved:own", '"long"'), '"int"')
+        assert "nothing was imported" in run("schema", "import", url, *into, status=1)
+        assert "all contexts" in schema(registry, "import", f"{url}/contexts/.a", status=2)
+
+
 def test_an_import_names_what_it_leaves_out_of_an_older_registry(registry):
     def uses(subject):
         return {"references": [{"name": "X", "subject": subject, "version": 3}]}
