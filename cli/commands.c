@@ -538,6 +538,8 @@ const struct cli_command COMMAND_TABLE[] = {
      "suffer.\n"
      "Then it removes that topic. Latency counts from when a record was due. See docs/cli.md.",
      run_bench, CONNECTED},
+
+    HEADING("Work with queues:"),
     {"queue", "list", "[TEXT]", 0, 1, GROUP_LIST, "Lists share groups, with their waiting records.",
      run_queue_list, CONNECTED},
     {"queue", "describe", "GROUP ...", 1, MANY, NULL,

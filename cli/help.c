@@ -58,6 +58,7 @@ static const struct cli_command *verbs_print(FILE *out, const struct cli_command
 int help_overview(FILE *out)
 {
     fputs("millrace - a Kafka-compatible, clustered, replicated broker in one binary\n", out);
+    fputs("Add --help to a command for its options, as in: millrace topic create --help\n", out);
     for (const struct cli_command *it = COMMAND_TABLE; it->noun != NULL; it++) {
         if (it->run == NULL) {
             fprintf(out, "\n%s\n", it->help);
@@ -71,7 +72,6 @@ int help_overview(FILE *out)
             fprintf(out, "%.*s\n", summary_size(it), it->help);
         }
     }
-    fputs("\nAdd --help to a command for its options, as in: millrace topic create --help\n", out);
     return STATUS_DONE;
 }
 

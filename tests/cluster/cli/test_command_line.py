@@ -103,7 +103,7 @@ def test_help_shows_how_to_begin():
     done = run("--help")
     assert done.returncode == 0 and done.stderr == ""
     assert len(done.stdout.splitlines()) <= 50
-    for word in ("millrace server", "millrace dev", "millrace version"):
+    for word in ("millrace server", "millrace dev", "millrace version", "Work with queues:"):
         assert word in done.stdout, word
     done = run("server", "--help")
     for word in ("--set", "node.id=", "listeners=", "controller.quorum.voters=", "log.dirs=",

@@ -149,6 +149,7 @@ NO_FORMS = {
     *(f"mirror {verb} --{name}" for verb in ("create", "failback", "reverse")
       for name in ("source", "topics", "groups", "without", "except", "accept")),
     "mirror check --accept", "mirror promote --accept",
+    "queue reset --topic",  # the same function as `group reset`
 }
 # The help of Kafka's tools does not say what a value is. These are single values, or have a syntax
 # of Kafka's own.
