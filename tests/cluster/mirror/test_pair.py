@@ -78,6 +78,17 @@ def test_options_pass_every_change_of_sides(sites):
     assert options <= set(west.mirror("status", status=None).split())
 
 
+def test_a_failback_deletes_no_rights_that_may_never_have_been_copied(sites):
+    east, west = sites
+    east.allow("bob", "orders")
+    west.mirror("create", "--without", "acls")
+    west.mirror("promote", "--yes")
+    west.mirror("delete", "--yes")
+    said = east.mirror("failback", "--yes")
+    east.mirror("promote", "--yes", "--accept", "all")  # it copies the ACLs once more
+    assert east.acls("bob") == ["orders"] and "no options pass on" in said
+
+
 def test_a_queue_keeps_its_backlog_and_its_settings(sites):
     east, west = sites
     east.run("config", "set", "group", "workers", "share.auto.offset.reset=earliest",

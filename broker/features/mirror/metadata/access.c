@@ -233,14 +233,14 @@ bool quotas_copy(struct mirror_task *task, int32_t *count)
     return task_wait(task);
 }
 
-void access_hand_over(struct mirror_task *task)
+void access_hand_over(struct mirror_task *task, bool with_acls, bool with_quotas)
 {
     int count;
     const struct acl *acls = image_acls(task->img, &count);
-    FOR_EACH (acl, acls, task_copies(task, "acls") ? count : 0)
+    FOR_EACH (acl, acls, with_acls ? count : 0)
         ledger_put(task, LEDGER_ACL, acl_key(task, acl), SLICE("made"));
     const struct image_resource *quotas = image_resources_of(task->img, RESOURCE_QUOTA, &count);
-    FOR_EACH (r, quotas, task_copies(task, "quotas") ? count : 0)
+    FOR_EACH (r, quotas, with_quotas ? count : 0)
         FOR_EACH (it, r->configs, r->configs_count)
             ledger_put(task, LEDGER_QUOTA, quota_key(task, r->name, it->name), it->value);
 }

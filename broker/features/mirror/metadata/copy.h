@@ -36,7 +36,7 @@ bool settings_copy(struct mirror_task *task, const struct image_topic **topics, 
 bool acls_copy(struct mirror_task *task, int32_t *count);
 bool quotas_copy(struct mirror_task *task, int32_t *count);
 /* From now on all ACLs and quotas here count as copies, and so follow the source. */
-void access_hand_over(struct mirror_task *task);
+void access_hand_over(struct mirror_task *task, bool with_acls, bool with_quotas);
 
 /* --- tier_settings.c --- */
 

@@ -14,6 +14,7 @@
 #include "coord/image/image_tier.h"
 #include "proto/base/clock.h"
 #include "proto/base/order.h"
+#include "proto/text/names.h"
 
 #define POLL_US  20000
 #define ENDS_MS  5000  /* for the leaders of a failover to note their mirror ends */
@@ -297,6 +298,9 @@ static struct cut_plan *plans_make(struct turning *t)
     }
     progress_deinit(&progress);
     unpaired_tell(t);
+    if (t->former.name.size == 0)
+        task_note(task, "The other cluster has deleted its mirror. So no options pass on, and the "
+                        "ACLs and quotas here stay. See millrace mirror verify afterwards.");
     task_note(task, "In all, %lld offsets are set aside.", removed);
     return good ? plans : NULL;
 }
@@ -346,11 +350,17 @@ static bool unseal(struct turning *t)
                         SLICE_ARG(reason));
 }
 
-/* What this cluster has was its own so far. An older version has copied no queues, so they stay. */
+static bool former_copied(const struct turning *t, const char *what)
+{
+    return t->former.name.size > 0 &&
+           !names_have(former_setting(t, MIRROR_WITHOUT), slice_from_text(what));
+}
+
+/* What the other site never got stays this cluster's own. An older version has copied no queues. */
 static bool state_hand_over(struct turning *t, const struct image_topic **topics, int32_t count)
 {
-    access_hand_over(t->task);
-    if (t->former.state.size > 0) {
+    access_hand_over(t->task, former_copied(t, "acls"), former_copied(t, "quotas"));
+    if (t->former.state.size > 0 && former_copied(t, "groups") && former_copied(t, "queues")) {
         group_settings_hand_over(t->task);
         queue_starts_hand_over(t->task);
     }
