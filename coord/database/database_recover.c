@@ -21,7 +21,8 @@ static const char TAKE_OVER[] = "BEGIN;"
 /* Records and clients may have schema ids that this state does not know, even if it has no schemas.
  * Two restores of one backup must not go on with the same id, either. So each second has its own
  * 1,000 ids. Ids have only 31 bits, so that repeats after 4.5 hours. The period is a prime, which
- * keeps restores at the same time of day apart. */
+ * keeps restores at the same time of day apart. A cluster that never had a schema begins again
+ * after 100 million, so that its restores do not use the ids up. */
 static void schema_ids_skip(struct buffer *sql)
 {
     buffer_printf(sql,
@@ -29,7 +30,8 @@ static void schema_ids_skip(struct buffer *sql)
                   " SELECT %d, '" SCHEMA_IDS "', '" SCHEMA_IDS_FLOOR "',"
                   " ifnull(max(id), 0) + 1000000 + strftime('%%s', 'now') %% 16381 * 1000"
                   " FROM (SELECT last_id AS id FROM schema_subjects"
-                  " UNION ALL SELECT value+0 FROM resource_configs WHERE kind=%d);",
+                  " UNION ALL SELECT value+0 FROM resource_configs WHERE kind=%d AND"
+                  " (value+0 < 100000000 OR (SELECT max(last_id) FROM schema_subjects) > 0));",
                   RESOURCE_SCHEMAS, RESOURCE_SCHEMAS);
 }
 

@@ -99,7 +99,8 @@ enum error_code apply_put_schema(struct apply *a, const struct put_schema *c)
         return SCHEMAS_CHANGED;
     int64_t id = c->schema.id >= 0 ? c->schema.id : id_choose(img, c);
     if (id > INT32_MAX)
-        return refuse(a->reason, ERR_POLICY_VIOLATION, "All schema ids are used up");
+        return refuse(a->reason, ERR_POLICY_VIOLATION,
+                      "There is no higher schema id. Choose an unused one in the mode IMPORT");
     struct schema_version v = {subject, c->version, subject_context(subject), (int32_t)id,
                                c->deleted};
     const struct image_schema *holder = schemas_find(img, v.context, v.id);

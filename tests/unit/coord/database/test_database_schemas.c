@@ -85,10 +85,13 @@ static void skipped_ids_are_left_out_in_every_context_and_ids_do_not_wrap(void *
     assert_int_equal(put(n, plan(n, "t", 1, "a")), 1);
 }
 
-/* Restores a cluster that has no schemas. */
-static int64_t floor_after_restore(void)
+static int64_t floor_after_restore(bool has_schema, int32_t skipped_before)
 {
     struct node *n = node_new();
+    if (has_schema)
+        assert_int_equal(put(n, plan(n, "s", 1, "a")), 1);
+    if (skipped_before > 0)
+        assert_int_equal(RUN(n, skip_schema_ids, skipped_before), ERR_NONE);
     database_take_over(n->database, 1, false);
     metadata_free(n->k.m);
     n->k.m = database_load(n->database);
@@ -101,9 +104,17 @@ static int64_t floor_after_restore(void)
 static void two_restores_of_one_backup_go_on_with_different_ids(void **state)
 {
     (void)state;
-    int64_t first = floor_after_restore();
+    int64_t first = floor_after_restore(false, 0);
     sleep(1); /* SQLite reads the clock itself */
-    assert_true(llabs(floor_after_restore() - first) >= 1000);
+    assert_true(llabs(floor_after_restore(false, 0) - first) >= 1000);
+}
+
+static void restores_do_not_use_up_the_ids_of_a_cluster_without_schemas(void **state)
+{
+    (void)state;
+    assert_true(floor_after_restore(false, 50000000) >= 51000000);
+    assert_true(floor_after_restore(true, 500000000) >= 501000000);
+    assert_true(floor_after_restore(false, 500000000) < 20000000);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -115,6 +126,7 @@ int main(void)
         TEST(a_reference_and_a_delete_exclude_each_other),
         TEST(skipped_ids_are_left_out_in_every_context_and_ids_do_not_wrap),
         cmocka_unit_test(two_restores_of_one_backup_go_on_with_different_ids),
+        cmocka_unit_test(restores_do_not_use_up_the_ids_of_a_cluster_without_schemas),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
