@@ -207,11 +207,11 @@ static struct put_schema in_form(struct decision *d, const struct draft *draft,
 
 /* --- The whole --- */
 
-static bool size_check(struct decision *d, struct slice text)
+static bool size_check(struct decision *d, struct slice text, const char *what)
 {
     if (text.size > SCHEMA_TEXT_MAX)
         decision_fail(d, REGISTRY_TOO_LARGE,
-                      "The schema has %zu bytes, and the limit is %d. Split it with references.",
+                      "%s has %zu bytes, and the limit is %d. Split it with references.", what,
                       text.size, SCHEMA_TEXT_MAX);
     return d->code == 0;
 }
@@ -263,7 +263,7 @@ bool draft_read(struct decision *d, bool imports, struct draft *out)
     out->normalize =
         decision_flag(d, d->query, "normalize") || c->subject.settings.normalize == NORMALIZE_YES;
     references_read(d, imports, c);
-    if (!size_check(d, c->schema.text))
+    if (!size_check(d, c->schema.text, "The schema"))
         return false;
     out->parsed = parse(d, out, false) ?: parse(d, out, true);
     struct put_schema normalized = in_form(d, out, SCHEMA_NORMALIZED);
@@ -273,7 +273,7 @@ bool draft_read(struct decision *d, bool imports, struct draft *out)
         *c = printed;
     c->schema.keys[SCHEMA_KEY_PRINTED] = key_of(&printed);
     c->schema.keys[SCHEMA_KEY_NORMALIZED] = key_of(&normalized);
-    return size_check(d, c->schema.text);
+    return size_check(d, c->schema.text, "As the registry prints it, the schema");
 }
 
 const struct schema_version *draft_find(const struct decision *d, const struct draft *draft,

@@ -134,6 +134,23 @@ void registry_list_schema_versions(struct decision *d)
     json_close(&d->out, ']');
 }
 
+void registry_list_ids(struct decision *d)
+{
+    struct listing l = listing_begin(d);
+    const struct image_schema *s = decision_schema(d);
+    struct slice context = d->prefix.size > 0 ? subject_context(d->prefix) : SLICE_NULL;
+    for (; s != NULL;
+         s = schemas_with_key(d->img, SCHEMA_KEY_GUID, s->keys[SCHEMA_KEY_GUID], context, s)) {
+        if (!registry_may_read(d->r, d->img, d->permits, s) || !takes(&l))
+            continue;
+        json_open(&d->out, '{');
+        json_key_text(&d->out, "context", s->context);
+        json_key_number(&d->out, "id", s->id);
+        json_close(&d->out, '}');
+    }
+    json_close(&d->out, ']');
+}
+
 void registry_list_referrers(struct decision *d)
 {
     struct listing l = listing_begin(d);

@@ -113,6 +113,34 @@ static const struct image_schema *by_guid(struct decision *d, struct uuid guid,
     return found;
 }
 
+/* A consumer need not know its producers' context: it names subjects without one. So this returns
+ * the first subject of that name that has the id, or if that is -1, any version. The default
+ * context comes first. If none fits, it returns `subject`. */
+static struct slice subject_meant(struct decision *d, struct slice subject, int32_t id)
+{
+    struct buffer name = {0};
+    if (subject.size == 0 || subject_prefix(subject).size > 0)
+        return subject;
+    for (const struct image_schema *in = NULL; (in = schemas_contexts(d->img, in)) != NULL;) {
+        bool other = !slice_equal(in->context, DEFAULT_CONTEXT);
+        struct image_schema wanted = {.context = in->context, .id = id};
+        name.size = 0;
+        if (other)
+            buffer_printf(&name, ":" SLICE_FMT ":", SLICE_ARG(in->context));
+        buffer_append_slice(&name, subject);
+        const struct schema_version *v =
+            id < 0 ? schemas_versions(d->img, buffer_slice(&name), NULL)
+                   : schemas_uses(d->img, &wanted, buffer_slice(&name), NULL);
+        if (v != NULL) {
+            d->needs_newest |= other; /* the default context may have got it a moment ago */
+            subject = v->subject;
+            break;
+        }
+    }
+    buffer_deinit(&name);
+    return subject;
+}
+
 const struct image_schema *decision_schema(struct decision *d)
 {
     struct slice subject = decision_qualify(d, decision_text(d, d->query, "subject"), d->prefix);
@@ -121,7 +149,8 @@ const struct image_schema *decision_schema(struct decision *d)
     struct uuid guid;
     int64_t id;
     if (json_get(d->path, "id") != NULL && slice_to_number(name, 0, INT32_MAX, &id))
-        s = schemas_find(d->img, subject_context(subject), (int32_t)id);
+        s = schemas_find(d->img, subject_context(subject_meant(d, subject, (int32_t)id)),
+                         (int32_t)id);
     else if (json_get(d->path, "guid") != NULL && guid_read(name, &guid))
         s = by_guid(d, guid, d->prefix.size > 0 ? subject_context(d->prefix) : SLICE_NULL);
     if (s == NULL)
@@ -148,6 +177,8 @@ void registry_get_schema_text(struct decision *d)
 
 void registry_get_version(struct decision *d)
 {
+    if (decision_version_number(d) > 0) /* this is how consumers fetch references */
+        d->subject = subject_meant(d, d->subject, -1);
     const struct schema_version *v = decision_version(d, decision_flag(d, d->query, "deleted"));
     if (v != NULL)
         decision_put_version(d, v);

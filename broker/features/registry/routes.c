@@ -32,9 +32,11 @@ bool decision_fail(struct decision *d, int code, const char *fmt, ...)
     va_end(args);
     d->code = code;
     d->message = arena_text(&d->arena, message);
-    /* These refusals tell of the state, and clients take them as final. */
-    d->needs_newest |= code / 100 == 404 || code == REGISTRY_INCOMPATIBLE ||
-                       code == REGISTRY_NOT_PERMITTED || code == REGISTRY_REFERENCED;
+    /* These refusals tell of the state, and clients take them as final. An inherited setting is
+     * no such case: tools ask for those of all subjects, and each would cost a commit. */
+    bool missing = code / 100 == 404 && code != REGISTRY_NO_LEVEL && code != REGISTRY_NO_MODE;
+    d->needs_newest |= missing || code == REGISTRY_INCOMPATIBLE || code == REGISTRY_NOT_PERMITTED ||
+                       code == REGISTRY_REFERENCED;
     return false;
 }
 
@@ -108,6 +110,8 @@ static void subject_read(struct decision *d)
     const struct json *name = subject != NULL ? subject : json_get(d->path, "scope");
     if (name != NULL)
         d->subject = decision_qualify(d, name->text, d->prefix);
+    if (slice_equals_text(d->subject, ":.__GLOBAL:")) /* Confluent's name for all contexts */
+        d->subject = SLICE("");
     if (subject != NULL && subject_plain(d->subject).size == 0)
         decision_fail(d, REGISTRY_BAD_SUBJECT, "This is a context. Write :.context:subject.");
 }

@@ -6,6 +6,9 @@ import urllib.request
 import uuid
 
 import pytest
+from confluent_kafka.schema_registry import SchemaRegistryClient
+from confluent_kafka.schema_registry.avro import AvroDeserializer
+from confluent_kafka.serialization import SerializationContext
 
 import manual
 from cluster_fixtures import clusters
@@ -195,6 +198,40 @@ def test_a_context_has_its_own_ids_and_settings(r):
     assert r.get("/config") == {"compatibilityLevel": "BACKWARD"}
     assert r.ok("DELETE", "/config/:.shop:") == {"compatibilityLevel": "NONE"}
     assert r.ok("DELETE", "/subjects/:.shop:s") == [1, 2]
+
+
+def test_a_consumer_finds_the_context_by_its_subject(r):
+    near = r.register("near", avro("Near"))
+    assert r.register(":.far:part", avro("Part", a="int")) == 1
+    assert r.register(":.far:whole-value", avro(x="Part"), references=to("Part", "part")) == 2
+    assert r.get("/schemas/ids/1/schema?subject=part") == avro("Part", a="int")
+    read = AvroDeserializer(SchemaRegistryClient({"url": r.url}))
+    assert read(b"\0\0\0\0\2\0", SerializationContext("whole", "value")) == {"x": {"a": 0}}
+    assert r.get(f"/schemas/ids/{near}/schema?subject=unknown") == avro("Near")
+    assert r.refusal("GET", "/contexts/.other/schemas/ids/1?subject=part") == 40403
+    assert r.refusal("DELETE", "/subjects/whole-value/versions/1") == 40401
+    r.register("part", avro("Own"))
+    assert r.get("/subjects/part/versions/1")["schema"] == avro("Own")
+
+
+def test_a_guid_has_an_id_in_each_context(r):
+    ids = [{"context": name, "id": r.register(f":{name}:twin", avro("Twin"))}
+           for name in (".", ".twin")]
+    assert r.get(f"/schemas/guids/{r.get('/subjects/twin/versions/1')['guid']}/ids") == ids
+
+
+def test_the_global_context_stands_for_all(r):
+    r.ok("PUT", "/mode/:.__GLOBAL:", {"mode": "READONLY"})
+    try:
+        assert refuses(r, "global", ONE) == refuses(r, ":.any:global", ONE) == 42205
+    finally:
+        r.ok("DELETE", "/mode/:.__GLOBAL:")
+
+
+def test_the_limit_also_holds_for_the_printed_text(r):
+    fields = "".join(f"bool f{i}={i};" for i in range(1, 10_000))
+    text = 'syntax="proto3";' + "message M{" * 50 + fields + "}" * 50
+    assert refuses(r, "wide", text, "prints", schemaType="PROTOBUF") == 42209
 
 
 def test_a_read_only_subject_still_serves_its_producers(r):

@@ -46,6 +46,7 @@ def test_ids_outlive_failovers_and_a_lone_node_does_not_guess(make_cluster):
     cluster.kill(second)
     assert r.get("/schemas/ids/1/schema") == avro("A") and r.register("B", avro("B")) == 2
     assert r.refusal("GET", "/schemas/ids/3", says="quorum") == 50301
+    assert (r.refusal("GET", "/config/A"), r.refusal("GET", "/mode/A")) == (40408, 40409)
     cluster.stop(last)
     cluster.up_again()
     assert persist(Registry(cluster, first), "GET", "/schemas/ids/2/schema") == (200, avro("B"))
