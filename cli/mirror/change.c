@@ -15,7 +15,8 @@ static const char *const SETTINGS[][2] = {
     {"accept", "accept"},           {"groups", "groups"},
     {"replicas", "replicas"},       {"without", "without"},
     {"rate", "bytes.per.second"},   {"consistent", "consistent"},
-    {"keep-longer", "keep.longer"}, {"cluster-id", "source.cluster.id"}};
+    {"keep-longer", "keep.longer"}, {"cluster-id", "source.cluster.id"},
+    {"registry", "registry"}};
 
 /* The first word is the mirror, the others are topics. */
 static struct alter_mirror_request request_of(struct cluster *c, const struct args *a)
@@ -62,6 +63,9 @@ int run_mirror_create(struct cluster *c, const struct args *a)
     struct alter_mirror_response out;
     bool sets = slice_equals_text(in.action, "set");
     settings_read_options(c, a, &in);
+    if (strchr(arg(a, "registry") ?: "", '@') != NULL) /* the audit would show it */
+        return say(STATUS_USAGE, "--registry takes no login. That belongs into the mirror's file, "
+                                 "as basic.auth.user.info");
     if (slice_is_null(in.source) && (!sets || in.settings_count == 0))
         return say(STATUS_USAGE, sets ? "name what shall change. See millrace mirror set --help"
                                       : "name the source's brokers: --source HOST:PORT,...");

@@ -1,5 +1,7 @@
 /* millrace mirror verify: reads both clusters as a client, and compares them. */
 
+#include "broker/features/schema_client/pages.h"
+#include "broker/features/schema_client/remote.h"
 #include "cli/commands.h"
 #include "cli/mirror/compare.h"
 #include "cli/output/table.h"
@@ -8,15 +10,17 @@
 #include "proto/base/json.h"
 #include "proto/text/text_file.h"
 
-#define CATCH_UP_MS 10000
-#define PAUSE_MS    500
-#define REQUEST_MS  30000
+#define CATCH_UP_MS      10000
+#define PAUSE_MS         500
+#define REQUEST_MS       30000
+#define REGISTRY_RETRIES 2
 
 struct verifying {
     struct sides sides;
     struct map earlier; /* "topic partition" -> 1 + the offset up to which it was equal */
     int64_t partitions, different, bytes;
-    int64_t began_ms; /* of the comparison of all else */
+    int64_t began_ms;           /* of the comparison of all else */
+    struct sr_remote *registry; /* of the source; NULL until it is needed */
 };
 
 static struct slice earlier_key(struct arena *arena, struct slice topic, struct slice partition)
@@ -198,6 +202,36 @@ static enum error_code ask(void *arg, const struct compare_question *q, struct a
     return ERR_NETWORK_EXCEPTION;
 }
 
+static struct sr_remote *registry_connect(struct sides *s, struct buffer *why)
+{
+    struct settings *settings = &s->source.settings;
+    struct sr_remote_options options = {REQUEST_MS, REGISTRY_RETRIES,
+                                        .password = s->source.rules.password};
+    if (settings_finish(settings, sr_setting_is_known, why) < 0)
+        return NULL;
+    FOR_EACH (it, s->mirror.settings, s->mirror.settings_count)
+        if (slice_equals_text(it->name, "registry") && setting(settings, SR_URL) == NULL)
+            settings_put(
+                settings, SR_URL,
+                (const char *)arena_printf(&s->here->arena, SLICE_FMT, SLICE_ARG(it->value)).data);
+    options.user = sr_settings_inherit_login(settings) ? s->source.rules.user : NULL;
+    return sr_remote_new(settings, options, why);
+}
+
+static const struct mirror_facts_page *get(void *arg, const struct slice *paths, size_t *count,
+                                           struct arena *arena)
+{
+    struct verifying *v = arg;
+    struct buffer why = {0};
+    if (v->registry == NULL)
+        v->registry = registry_connect(&v->sides, &why);
+    const struct mirror_facts_page *pages =
+        v->registry != NULL ? sr_pages_get(sr_remote_client(v->registry), paths, *count, arena)
+                            : sr_pages_fail(buffer_slice(&why), count, arena);
+    buffer_deinit(&why);
+    return pages;
+}
+
 static int64_t pause_once(void *arg)
 {
     pause_ms(PAUSE_MS);
@@ -215,6 +249,7 @@ static int rest_verify(struct verifying *v, const struct args *a)
                                   .user = slice_from_text(v->sides.source.rules.user),
                                   .patience_ms = CATCH_UP_MS,
                                   .ask = ask,
+                                  .get = get,
                                   .pause = pause_once,
                                   .arg = v};
     int32_t count;
@@ -242,6 +277,7 @@ int run_mirror_verify(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE)
         status = rest_verify(&v, a);
     map_deinit(&v.earlier);
+    sr_remote_free(v.registry);
     sides_close(&v.sides);
     return status;
 }

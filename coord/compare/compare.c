@@ -21,6 +21,7 @@ static const struct kind {
     {"acls", acls_look, "ACLs that", NULL, true},
     {"quotas", quotas_look, "Quotas that", NULL, true},
     {"users", users_look, "SCRAM users who", NULL, true},
+    {"schemas", schemas_look, "Versions of schemas that", NULL, true},
 };
 
 /* What is known of one kind after some rounds. */

@@ -26,6 +26,10 @@ struct compare_order {
      * the request. ERR_NETWORK_EXCEPTION: it has not answered. */
     enum error_code (*ask)(void *arg, const struct compare_question *q, struct arena *arena,
                            void *out);
+    /* GETs these paths from the registry that the mirror's URL names. It may lower *count, to 1 at
+     * least. Status 0 comes with the reason why there is no answer. */
+    const struct mirror_facts_page *(*get)(void *arg, const struct slice *paths, size_t *count,
+                                           struct arena *arena);
     /* Waits a moment. Returns the time since the comparison began, or INT64_MAX to end it. */
     int64_t (*pause)(void *arg);
     void *arg;

@@ -72,6 +72,7 @@ void queues_look(struct look *l);
 void acls_look(struct look *l);
 void quotas_look(struct look *l);
 void users_look(struct look *l);
+void schemas_look(struct look *l);
 
 /* Compares the settings of these groups, and of all others that have some. */
 void group_settings_look(struct look *l, struct map *groups);

@@ -130,6 +130,9 @@
  * back` (RETURN_MIRRORED). A failover point may leave topics out. */
 #define LEVEL_PAIRS 5
 
+/* A mirror may hold the schema registry (schema_mirror.h). */
+#define LEVEL_SCHEMA_MIRRORS 5
+
 /* A transaction may add a mirror's copy. Only its records are refused. */
 #define LEVEL_COPIES_IN_TXNS 5
 

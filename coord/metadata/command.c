@@ -161,6 +161,7 @@ static void codec_subject_seen(const struct codec *k, struct subject_seen *s)
     codec_slice(k, &s->name);
     codec_i64(k, &s->revision);
     codec_subject_settings(k, &s->settings);
+    codec_slice(k, &s->holder);
 }
 
 static void fields_put_schema(const struct codec *k, struct put_schema *c)
@@ -194,6 +195,21 @@ static void fields_set_subject(const struct codec *k, struct set_subject *c)
 {
     codec_subject_seen(k, &c->subject);
     codec_subject_settings(k, &c->settings);
+}
+
+static void fields_follow_schemas(const struct codec *k, struct follow_schemas *c)
+{
+    codec_slice(k, &c->mirror);
+    codec_i8(k, &c->from);
+    codec_i8(k, &c->to);
+    codec_i32(k, &c->highest_id);
+}
+
+static void fields_drop_schema(const struct codec *k, struct drop_schema *c)
+{
+    codec_subject_seen(k, &c->subject);
+    codec_i32(k, &c->version);
+    codec_bool(k, &c->keeps_id);
 }
 
 static void fields_skip_schema_ids(const struct codec *k, struct skip_schema_ids *c)

@@ -72,6 +72,8 @@
     X(DELETE_SCHEMAS, 101, 5, delete_schemas, delete_schemas)                                      \
     X(SET_SUBJECT, 102, 5, set_subject, set_subject)                                               \
     X(SKIP_SCHEMA_IDS, 103, 5, skip_schema_ids, skip_schema_ids)                                   \
+    X(FOLLOW_SCHEMAS, 126, 5, follow_schemas, follow_schemas)                                      \
+    X(DROP_SCHEMA, 127, 5, drop_schema, drop_schema)                                               \
     X(ALTER_USERS, 40, 3, alter_users, alter_users)                                                \
     X(CREATE_ACLS, 41, 3, create_acls, change_acls)                                                \
     X(DELETE_ACLS, 42, 3, delete_acls, change_acls)                                                \

@@ -15,6 +15,7 @@ struct subject_seen {
     struct slice name;
     int64_t revision;
     struct subject_settings settings; /* of schemas_settings() */
+    struct slice holder;              /* the mirror that makes the change; empty: a client */
 };
 
 struct command_reference {
@@ -51,4 +52,19 @@ struct set_subject {
  * that takes over from another one, whose last ids it may not know. */
 struct skip_schema_ids {
     int32_t count;
+};
+
+/* Changes a mirror's enum schemas_state. New ids will lie above `highest_id`. */
+struct follow_schemas {
+    struct slice mirror;
+    int8_t from, to;
+    int32_t highest_id;
+};
+
+/* Removes a version that a mirror's source lacks. It is set aside (STRAY_PREFIX) if a schema refers
+ * to it, or with `keeps_id` if no other version has its id. */
+struct drop_schema {
+    struct subject_seen subject;
+    int32_t version;
+    bool keeps_id;
 };

@@ -81,6 +81,9 @@ void deleted_note_txn(struct apply *a, const struct txn *t);
 /* Repeats the last change, a CHANGE_TXN_OFFSETS_END, for the offsets of deleted topics. */
 void deleted_end_offsets(struct apply *a);
 
+/* metadata_schema_mirror.c. Releases the registry if the mirror copies no topic any more. */
+void apply_release_schemas(struct apply *a, struct slice mirror);
+
 /* metadata_mirrors.c */
 struct wire_writer;
 void topic_mirror_digest(const struct image_topic *topic, struct wire_writer *w);

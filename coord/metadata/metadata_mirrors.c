@@ -169,6 +169,7 @@ enum error_code apply_delete_mirror(struct apply *a, const struct delete_mirror 
     for (int32_t i = 0; i < a->m->img->topics_count; i++)
         if (is_of(a->m->img->topics[i], c->name))
             topic_leave(a, a->m->img->topics[i]->id, c->time_ms);
+    apply_release_schemas(a, c->name);
     mirror_put(a, c->name, NULL, 0);
     apply_changed(
         a, (struct change){.kind = CHANGE_MIRROR_POINT, .key = c->name, .value = SLICE_NULL});
@@ -357,6 +358,8 @@ enum error_code apply_change_mirrored(struct apply *a, const struct change_mirro
         err = check_change(a, c, &c->topics[i]);
     for (int32_t i = 0; err == ERR_NONE && i < c->topics_count; i++)
         topic_change(a, c, &c->topics[i]);
+    if (err == ERR_NONE && c->state == MIRROR_PROMOTED)
+        apply_release_schemas(a, c->mirror);
     return err;
 }
 

@@ -1,13 +1,22 @@
 /* The schema registry's commands. A row of the image may be freed by an edit of its table. */
-#include "coord/image/image_resources.h"
 #include "coord/image/image_schemas.h"
+#include "coord/image/schema_mirror.h"
 #include "coord/metadata/metadata_internal.h"
 
-static bool is_as_seen(const struct image *img, const struct subject_seen *seen)
+static bool is_unchanged(const struct image *img, const struct subject_seen *seen)
 {
     struct subject_settings now = schemas_settings(img, seen->name);
     return schemas_subject(img, seen->name).revision == seen->revision &&
            memcmp(&now, &seen->settings, sizeof(now)) == 0;
+}
+
+static bool is_as_seen(const struct image *img, const struct subject_seen *seen)
+{
+    const struct image_resource *holder = schemas_holder(img);
+    bool may = holder == NULL ? seen->holder.size == 0
+                              : slice_equal(holder->name, seen->holder) &&
+                                    schemas_are_copied(schemas_state_of(holder));
+    return may && is_unchanged(img, seen);
 }
 
 static bool has_versions(const struct apply *a, struct slice subject)
@@ -138,7 +147,7 @@ static void version_remove(struct apply *a, const struct schema_version *v)
 enum error_code apply_delete_schemas(struct apply *a, const struct delete_schemas *c)
 {
     struct slice subject = c->subject.name;
-    if (!is_as_seen(a->m->img, &c->subject) ||
+    if (!(subject_is_stray(subject) ? is_unchanged : is_as_seen)(a->m->img, &c->subject) ||
         schemas_dependent(a->m->img, subject, c->version, c->permanent) != NULL)
         return SCHEMAS_CHANGED;
     const struct schema_version *found =
@@ -159,7 +168,62 @@ enum error_code apply_delete_schemas(struct apply *a, const struct delete_schema
     return ERR_NONE;
 }
 
-/* --- Settings and ids --- */
+static void referrer_move(struct apply *a, struct schema_reference by,
+                          const struct schema_version *from, const struct schema_version *to)
+{
+    struct image_schema s = {.context = arena_copy(a->arena, by.context), .id = by.id};
+    struct schema_reference row = {s.context, s.id, .subject = from->subject,
+                                   .version = from->version};
+    apply_remove_rows(a, TABLE_schema_referrers, &row, 1);
+    row.subject = to->subject;
+    row.version = to->version;
+    apply_put_rows(a, TABLE_schema_referrers, &row, 1);
+    /* Without a context, a name would mean that of the schema that refers. */
+    bool is_clear = subject_prefix(to->subject).size > 0 || slice_equal(s.context, to->context);
+    row.given_subject =
+        arena_printf(a->arena, "%s" SLICE_FMT, is_clear ? "" : ":.:", SLICE_ARG(to->subject));
+    for (const struct schema_reference *r = NULL;
+         (r = schemas_references(a->m->img, &s, r)) != NULL;) {
+        if (r->version != from->version || !slice_equal(r->subject, from->subject))
+            continue;
+        row.position = r->position;
+        row.name = arena_copy(a->arena, r->name);
+        apply_put_rows(a, TABLE_schema_references, &row, 1);
+        r = &row;
+    }
+}
+
+enum error_code apply_drop_schema(struct apply *a, const struct drop_schema *c)
+{
+    const struct image *img = a->m->img;
+    struct slice subject = c->subject.name;
+    const struct schema_version *found = schemas_version(img, subject, c->version);
+    if (found == NULL || !is_as_seen(img, &c->subject))
+        return SCHEMAS_CHANGED;
+    struct schema_version v = {subject, c->version, subject_context(subject), found->id, true};
+    struct schema_version stray = v;
+    stray.subject =
+        arena_printf(a->arena, SLICE_FMT STRAY_PREFIX SLICE_FMT, SLICE_ARG(subject_prefix(subject)),
+                     SLICE_ARG(subject_plain(subject)));
+    stray.version = v.id ?: INT32_MAX;
+    const struct image_schema *s = schemas_find(img, v.context, v.id);
+    bool is_last = schemas_uses(img, s, SLICE_NULL, schemas_uses(img, s, SLICE_NULL, NULL)) == NULL;
+    if ((c->keeps_id && is_last) || schemas_referrers(img, &v, NULL) != NULL) {
+        found = schemas_version(img, stray.subject, stray.version);
+        if (found != NULL && found->id != v.id)
+            return refuse(a->reason, ERR_INVALID_REQUEST, "Delete the subject " SLICE_FMT " first",
+                          SLICE_ARG(stray.subject));
+        version_put(a, &stray);
+        subject_changed(a, schemas_subject(a->m->img, stray.subject));
+    }
+    for (const struct schema_reference *r; (r = schemas_referrers(a->m->img, &v, NULL)) != NULL;)
+        referrer_move(a, *r, &v, &stray);
+    version_remove(a, &v);
+    subject_changed(a, schemas_subject(a->m->img, subject));
+    return ERR_NONE;
+}
+
+/* --- Settings --- */
 
 enum error_code apply_set_subject(struct apply *a, const struct set_subject *c)
 {
@@ -172,23 +236,5 @@ enum error_code apply_set_subject(struct apply *a, const struct set_subject *c)
     struct schema_subject row = schemas_subject(a->m->img, c->subject.name);
     row.settings = c->settings;
     subject_changed(a, row);
-    return ERR_NONE;
-}
-
-enum error_code apply_skip_schema_ids(struct apply *a, const struct skip_schema_ids *c)
-{
-    const struct image *img = a->m->img;
-    int64_t highest = MAX(schemas_id_floor(img), schemas_subject(img, SLICE("")).last_id);
-    for (const struct schema_subject *s = NULL;
-         (s = schemas_subjects(img, SLICE(":."), s)) != NULL;)
-        highest = MAX(highest, s->last_id);
-    struct image_config floor = {
-        SLICE(SCHEMA_IDS_FLOOR),
-        arena_printf(a->arena, "%lld", (long long)highest + MAX(c->count, 0))};
-    image_put_resource(apply_image(a), RESOURCE_SCHEMAS, SLICE(SCHEMA_IDS), configs_copy(&floor, 1),
-                       1);
-    apply_changed(a, (struct change){.kind = CHANGE_RESOURCE,
-                                     .number = RESOURCE_SCHEMAS,
-                                     .key = SLICE(SCHEMA_IDS)});
     return ERR_NONE;
 }

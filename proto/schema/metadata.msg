@@ -37,3 +37,4 @@ response
   cluster_authorized_operations  int32           8-10  default=-2147483648
   error_code                     int16           13+   ignorable
   generation                     int64           9+    tag=10000 default=-1  # our own: of restores
+  schemas_stamp                  int64           9+    tag=10001  # comes with it: registry_stamp()

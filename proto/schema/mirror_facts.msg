@@ -8,6 +8,8 @@ request
   wants_transactions  bool  # all, and at the same moment the offsets of all groups
   wants_ending        bool  # only transactions whose markers are being written
   wants_users         bool  # for a super user, over TLS
+  wants_schemas       bool      tag=20  # all subjects, without texts
+  paths               []string  tag=21  # GETs of the schema registry
 
 response
   error_code      int16
@@ -50,3 +52,19 @@ response
     topic_id      uuid
     partition     int32
     start_offset  int64
+  has_schemas     bool       tag=20  # the next three are filled
+  highest_id      int32      tag=21
+  schemas_source  string     tag=22  # the id of the cluster that the registry follows
+  subjects        []subject  tag=23
+    name           string
+    compatibility  int8
+    normalize      int8
+    mode           int8
+    versions       []version
+      number       int32
+      id           int32
+      deleted      bool
+      guid         uuid
+  pages           []page     tag=24  # for the first paths, and for one at least
+    status        int16
+    body          bytes

@@ -10,6 +10,7 @@
 #include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/promotion/sites.h"
 #include "broker/features/mirror/promotion/way_back.h"
+#include "broker/features/mirror/schemas/follow.h"
 #include "coord/compare/compare.h"
 #include "coord/image/image_tier.h"
 #include "coord/image/level.h"
@@ -44,7 +45,7 @@ static int64_t number_of(struct slice text, int64_t max)
 static bool without_is_valid(struct slice rest)
 {
     for (struct slice word; names_next(&rest, &word);)
-        if (!names_have(SLICE("groups,queues,settings,acls,quotas,users"), word))
+        if (!names_have(SLICE("groups,queues,settings,acls,quotas,users,schemas"), word))
             return false;
     return true;
 }
@@ -62,6 +63,9 @@ static const char *setting_wrong(const struct alter_mirror_setting *s, bool is_n
         return compare_accepts_are_valid(s->value) ? NULL : "names that mirror verify shows";
     if (slice_equals_text(s->name, MIRROR_CLUSTER_ID) && is_new)
         return absent || s->value.size > 0 ? NULL : "an id";
+    if (slice_equals_text(s->name, MIRROR_REGISTRY))
+        return schemas_urls_are_valid(s->value) ? NULL
+                                                : "URLs such as https://HOST:8081, without a login";
     if (slice_equals_text(s->name, MIRROR_REPLICAS))
         return absent || number_of(s->value, IMAGE_REPLICAS_MAX) > 0 ? NULL
                                                                      : "a number from 1 to 32";
@@ -73,7 +77,7 @@ static const char *setting_wrong(const struct alter_mirror_setting *s, bool is_n
     if (slice_equals_text(s->name, MIRROR_WITHOUT))
         return without_is_valid(s->value)
                    ? NULL
-                   : "some of groups, queues, settings, acls, quotas and users";
+                   : "some of groups, queues, settings, acls, quotas, users and schemas";
     return "left out: it is unknown";
 }
 
@@ -88,7 +92,7 @@ static struct slice setting_stored(struct arena *arena, const struct alter_mirro
     if (slice_equals_text(s->name, ACCEPT_ONCE))
         return SLICE_NULL;
     if (s->value.size == 0 ||
-        (!patterns && !names_have(SLICE(MIRROR_WITHOUT "," MIRROR_ACCEPT), s->name)))
+        (!patterns && !names_have(SLICE(MIRROR_WITHOUT "," MIRROR_ACCEPT "," MIRROR_REGISTRY), s->name)))
         return s->value;
     for (struct slice rest = s->value, entry; names_next_pattern(&rest, &entry);)
         buffer_printf(&b, "%s" SLICE_FMT,
@@ -209,6 +213,7 @@ static bool create(struct action *a)
     int32_t ignored;
     if (acls_copy(task, &ignored) && task_refresh(task))
         (void)topics_copy(task, m);
+    (void)schemas_begin(task);
     return true;
 }
 
@@ -219,8 +224,10 @@ static bool set(struct action *a)
     struct command_config_op *ops =
         TASK_ARRAY(task, struct command_config_op, in->settings_count + 1);
     int32_t count = 0;
+    const struct image_resource *old = task->mirror;
     if (suppose(a) == NULL ||
-        (!slice_is_null(in->source) && topics_ask(task, NULL, 0, false) == NULL))
+        (!slice_is_null(in->source) && topics_ask(task, NULL, 0, false) == NULL) ||
+        !schemas_before_set(task, old))
         return false;
     FOR_EACH (s, in->settings, in->settings_count) {
         struct slice value = setting_stored(&task->arena, s);
@@ -239,7 +246,7 @@ static bool set(struct action *a)
         chooses ? task_try(task, SOURCE_ANY, API_METADATA, &all, "its topics") : NULL;
     if (m != NULL)
         check_patterns(task, m);
-    return settings_submit(task, ops, count);
+    return settings_submit(task, ops, count) && schemas_after_set(task);
 }
 
 /* Keeps the topics that are in these states. Other ones are a problem if they were named, unless
@@ -373,8 +380,10 @@ static bool promote(struct action *a)
         (!differences_are_accepted(task, in) || !task_refresh(task) || !topics_find(a) ||
          !topics_keep(a, MIRROR_BIT(MIRROR_FOLLOWING), MIRROR_PROMOTED)))
         return false;
-    if (a->count == 0)
-        return true;
+    if (a->count == 0) /* a mirror may have only the registry */
+        return in->topics_count > 0 || !schemas_are_copied(schemas_state_of(task->mirror)) ||
+               (differences_are_accepted(task, in) && schemas_catch_up(task) &&
+                schemas_release(task));
     a->out->attempt =
         promote_begin(task, a->topics, a->count,
                       (in->fence ? PROMOTE_FENCES : 0) | (in->holds ? PROMOTE_HOLDS : 0) |
@@ -401,7 +410,7 @@ static bool back(struct action *a)
         return way_back_seal(a->task, a->topics, a->count, &a->out->transactions);
     if (slice_equals_text(step, "back-undo"))
         return way_back_undo(a->task, a->topics, a->count);
-    return way_back_follow(a->task, a->topics, a->count);
+    return way_back_follow(a->task, a->topics, a->count) && schemas_went_back(a->task);
 }
 
 static bool drop(struct action *a)
@@ -475,10 +484,12 @@ static bool fail_over(struct action *a, bool consistent)
     if (!topics_keep(a, ~(MIRROR_BIT(MIRROR_PROMOTED) | MIRROR_BIT(MIRROR_SEALED)),
                      MIRROR_PROMOTED))
         return false;
+    if (!a->dry && !schemas_before_failover(a->task))
+        return false;
     if (a->count > 0 && !sites_failover(a->task, a->topics, a->count, how))
         return false;
     return a->dry || !a->task->exists || a->in->topics_count > 0 ||
-           mirror_set(a->task, MIRROR_FAILED_OVER, SLICE("true"));
+           (mirror_set(a->task, MIRROR_FAILED_OVER, SLICE("true")) && schemas_release(a->task));
 }
 
 static bool failover(struct action *a)

@@ -4,6 +4,7 @@
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/offsets.h"
 #include "broker/features/mirror/requests.h"
+#include "broker/features/mirror/schemas/follow.h"
 #include "proto/records_old.h"
 
 static bool allows(const struct metadata_topic_result *topic, enum acl_operation operation)
@@ -294,6 +295,7 @@ const struct metadata_response *check_source(struct mirror_task *task)
         task_note(task, "ACLs: %d. Quotas: %d.", acls, quotas);
     if (task_copies(task, "users") && users_missing(task, false) < 0)
         task_note(task, "So verify and promote cannot compare the users. Add --without users.");
+    (void)schemas_check(task);
     differences_of_brokers(task);
     task_note(task, "Not copied: delegation tokens, and what is in the files of the "
                     "source's brokers, such as super.users and the rules for principals.");

@@ -4,6 +4,9 @@
 #include <unistd.h>
 
 #include "broker/features/mirror/metadata/copy.h"
+#include "broker/features/mirror/schemas/follow.h"
+#include "broker/features/mirror/schemas/listing.h"
+#include "broker/features/schema_client/pages.h"
 #include "coord/compare/compare.h"
 #include "proto/base/clock.h"
 #include "proto/text/names.h"
@@ -14,6 +17,7 @@
 struct asker {
     struct mirror_task *task;
     int64_t began_ms;
+    struct sr_remote *registry; /* NULL until it is needed */
 };
 
 /* This node, if it is a broker. */
@@ -40,6 +44,20 @@ static enum error_code ask(void *arg, const struct compare_question *asked, stru
     return ERR_NONE;
 }
 
+static const struct mirror_facts_page *get(void *arg, const struct slice *paths, size_t *count,
+                                           struct arena *arena)
+{
+    struct asker *a = arg;
+    struct buffer why = {0};
+    if (a->registry == NULL)
+        a->registry = listing_connect(a->task, &why);
+    const struct mirror_facts_page *pages =
+        a->registry != NULL ? sr_pages_get(sr_remote_client(a->registry), paths, *count, arena)
+                            : sr_pages_fail(buffer_slice(&why), count, arena);
+    buffer_deinit(&why);
+    return pages;
+}
+
 static int64_t pause_once(void *arg)
 {
     const struct asker *a = arg;
@@ -56,9 +74,9 @@ struct slice differences_accepted_by(const struct alter_mirror_request *in)
     return SLICE_NULL;
 }
 
-/* The mirror's own rounds look at only some topics' settings. What fails here shows as a
- * difference. */
-static void settings_freshen(struct mirror_task *task, const struct alter_mirror_request *in)
+/* The mirror's own rounds look at only some topics' settings, and seldom at a large registry.
+ * What fails here shows as a difference. */
+static void copies_freshen(struct mirror_task *task, const struct alter_mirror_request *in)
 {
     struct map named = {0};
     int32_t count, chosen = 0;
@@ -71,6 +89,8 @@ static void settings_freshen(struct mirror_task *task, const struct alter_mirror
             topics[chosen++] = *topic;
     map_deinit(&named);
     (void)settings_copy(task, topics, chosen);
+    if (!task_is_paused(task))
+        (void)schemas_catch_up(task);
     task->findings.count = said;
 }
 
@@ -78,8 +98,8 @@ static void settings_freshen(struct mirror_task *task, const struct alter_mirror
 static struct mirror_finding *compare(struct mirror_task *task,
                                       const struct alter_mirror_request *in, int32_t *count)
 {
-    settings_freshen(task, in);
-    struct asker asker = {task, clock_monotonic_ms()};
+    copies_freshen(task, in);
+    struct asker asker = {task, clock_monotonic_ms(), NULL};
     struct compare_order order = {.mirror = task->name,
                                   .topics = in->topics,
                                   .topics_count = in->topics_count,
@@ -87,9 +107,12 @@ static struct mirror_finding *compare(struct mirror_task *task,
                                   .user = arena_text(&task->arena, task->user),
                                   .patience_ms = PATIENCE_MS,
                                   .ask = ask,
+                                  .get = get,
                                   .pause = pause_once,
                                   .arg = &asker};
-    return compare_run(&order, &task->arena, count);
+    struct mirror_finding *all = compare_run(&order, &task->arena, count);
+    sr_remote_free(asker.registry);
+    return all;
 }
 
 static void findings_tell(struct mirror_task *task, const struct mirror_finding *all, int32_t count)

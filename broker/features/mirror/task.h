@@ -39,6 +39,7 @@ struct mirror_task {
     enum { ACLS_UNTRIED, ACLS_COPIED, ACLS_FAILED } acls; /* since task_begin() */
     VEC(struct finding) findings;
     _Atomic bool canceled;
+    int64_t schemas_stamp, schemas_due_ms; /* of its last whole copy of the source's registry */
     /* private */
     struct net_thread *thread;
     VEC(struct image *) images;

@@ -9,6 +9,7 @@
 #include "broker/features/mirror/promotion/pair.h"
 #include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/promotion/sites.h"
+#include "broker/features/mirror/schemas/follow.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 
@@ -250,7 +251,22 @@ static void topics_run(void *arg)
     end(w);
 }
 
-/* --- Both --- */
+/* --- Schemas --- */
+
+/* One broker copies them: the coordinator of the first slot. */
+static void schemas_run(void *arg)
+{
+    struct mirror_workers *c = arg;
+    struct worker *w = &c->schemas;
+    for (int64_t pause_ms = LOOK_MS; !rest_for(&w->rest, pause_ms);) {
+        bool works = begin(w) && w->task.img->slots[0].node_id == c->parts->self->id;
+        pause_ms = works ? schemas_follow(&w->task) : OFFSETS_MS;
+        publish(w, "schemas");
+    }
+    end(w);
+}
+
+/* --- All three --- */
 
 void workers_report(struct mirror_workers *c, struct arena *arena,
                     struct mirror_progress_response *out)
@@ -259,10 +275,11 @@ void workers_report(struct mirror_workers *c, struct arena *arena,
     out->offsets_age_ms = c->offsets_ms < 0 ? -1 : clock_monotonic_ms() - c->offsets_ms;
     out->findings =
         arena_need(arena, sizeof(*out->findings) *
-                              (size_t)(c->offsets.findings_count + c->topics.findings_count + 1));
+                              (size_t)(c->offsets.findings_count + c->topics.findings_count +
+                                       c->schemas.findings_count + 1));
     out->forgotten = mirror_progress_forgotten_array(arena, (int32_t)c->forgotten.count);
-    for (int i = 0; i < 2; i++) {
-        const struct worker *w = i == 0 ? &c->topics : &c->offsets;
+    for (int i = 0; i < 3; i++) {
+        const struct worker *w = i == 0 ? &c->topics : i == 1 ? &c->offsets : &c->schemas;
         FOR_EACH (it, w->findings, w->findings_count)
             out->findings[out->findings_count++] =
                 (struct mirror_finding){it->problem, arena_copy(arena, it->sentence)};
@@ -292,10 +309,11 @@ struct mirror_workers *workers_start(const struct services *parts,
     c->name = slice_to_text(mirror->name);
     c->cluster_id = slice_to_text(mirror_setting(mirror, MIRROR_CLUSTER_ID));
     c->offsets_ms = -1;
-    c->running = 2;
+    c->running = 3;
     mutex_init(&c->lock);
     worker_start(c, &c->offsets, "mirror-offsets", offsets_run);
     worker_start(c, &c->topics, "mirror-topics", topics_run);
+    worker_start(c, &c->schemas, "mirror-schemas", schemas_run);
     return c;
 }
 
@@ -303,20 +321,21 @@ void workers_end(struct mirror_workers *c)
 {
     if (atomic_exchange(&c->ended, true))
         return;
-    c->offsets.task.canceled = c->topics.task.canceled = true;
+    c->offsets.task.canceled = c->topics.task.canceled = c->schemas.task.canceled = true;
     rest_end(&c->offsets.rest);
     rest_end(&c->topics.rest);
+    rest_end(&c->schemas.rest);
 }
 
 void workers_free(struct mirror_workers *c)
 {
-    struct worker *both[] = {&c->offsets, &c->topics};
+    struct worker *all[] = {&c->offsets, &c->topics, &c->schemas};
     workers_end(c);
-    FOR_EACH (w, both, c->running > 0 ? 2 : 0)
+    FOR_EACH (w, all, c->running > 0 ? ARRAY_COUNT(all) : 0)
         task_cancel(&(*w)->task);
-    FOR_EACH (w, both, 2)
+    FOR_EACH (w, all, ARRAY_COUNT(all))
         pthread_join((*w)->thread, NULL);
-    FOR_EACH (w, both, 2) {
+    FOR_EACH (w, all, ARRAY_COUNT(all)) {
         task_deinit(&(*w)->task);
         rest_deinit(&(*w)->rest);
         arena_deinit(&(*w)->arena);

@@ -1,4 +1,4 @@
-/* The two threads of one mirror on this node, and what they found last. */
+/* The three threads of one mirror on this node, and what they found last. */
 #pragma once
 
 #include "broker/features/mirror/metadata/gate.h"
@@ -18,7 +18,7 @@ struct worker {
 struct mirror_workers {
     const struct services *parts;
     char *name, *cluster_id;
-    struct worker offsets, topics;
+    struct worker offsets, topics, schemas;
     _Atomic int running; /* threads */
     _Atomic bool ended;  /* they end soon */
     struct mutex lock;

@@ -1,9 +1,10 @@
 /* The routes that delete versions: softly first, and then for good. */
 #include "broker/features/registry/routes.h"
+#include "coord/image/schema_mirror.h"
 
 static void versions_delete(struct decision *d, int32_t version, bool permanent)
 {
-    if (d->code != 0 || !decision_mode_allows(d))
+    if (d->code != 0 || (!subject_is_stray(d->subject) && !decision_mode_allows(d)))
         return;
     const struct schema_version *by = schemas_dependent(d->img, d->subject, version, permanent);
     if (by != NULL && decision_may(d, by->subject, ACL_READ))

@@ -83,10 +83,9 @@ void registry_free(struct registry *r)
 /* A node that only votes has no listeners for clients. So it cannot know which login they need. */
 static int on_start(const struct services *services, void **state)
 {
-    if (!services->config->is_broker)
-        return 0;
     *state = registry_new(services);
-    return services->config->registry.name[0] != '\0' ? registry_port_start(*state) : 0;
+    bool serves = services->config->is_broker && services->config->registry.name[0] != '\0';
+    return serves ? registry_port_start(*state) : 0;
 }
 
 static void on_cancel(void *state)

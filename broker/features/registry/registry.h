@@ -1,5 +1,5 @@
 /*
- * The schema registry, for the other parts of a node. Each broker has one in
+ * The schema registry, for the other parts of a node. Each node has one in
  * `subsystems->registry`, also without schema.registry.listener, since all have the metadata.
  * Unused, it has no thread. Any thread may call a function, unless its comment says that it waits.
  *
@@ -66,6 +66,7 @@ struct registry_request {
     /* It copies another registry. ACLs and modes do not apply, a new version is an import, and its
      * field `deleted` counts. */
     bool mirrors;
+    struct slice holder; /* that mirror's name, if it holds the registry */
 };
 
 /* Checks the ACLs, audits, and waits. Appends the answer's body, and returns its HTTP status. */

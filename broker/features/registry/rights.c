@@ -2,6 +2,7 @@
  * subject follows a topic of its own name. A context and the registry follow the cluster. */
 #include "broker/features/registry/routes.h"
 #include "coord/image/image_access.h"
+#include "coord/image/schema_mirror.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 
@@ -9,7 +10,10 @@
 
 enum acl_resource registry_resource_of(struct slice subject, struct slice *name)
 {
-    const struct slice ends[] = {SLICE("-key"), SLICE("-value")}, plain = subject_plain(subject);
+    const struct slice ends[] = {SLICE("-key"), SLICE("-value")};
+    struct slice plain = subject_plain(subject);
+    if (subject_is_stray(subject))
+        plain = slice_of(plain.data + strlen(STRAY_PREFIX), plain.size - strlen(STRAY_PREFIX));
     *name = plain.size > 0 ? plain : ACL_CLUSTER_NAME;
     FOR_EACH (end, ends, ARRAY_COUNT(ends))
         if (plain.size > end->size &&

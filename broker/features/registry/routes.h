@@ -51,6 +51,7 @@ struct decision {
     struct slice message;
     struct buffer out;
     bool needs_newest;     /* the result holds only if the image is the newest */
+    bool id_is_taken;      /* an import's id is another schema here */
     struct buffer command; /* empty: nothing changes */
     int32_t new_version;   /* if it is not 0, decision_put_registered() writes the answer */
     const char *operation; /* for the audit; NULL: the route changes nothing */
@@ -99,7 +100,8 @@ void decision_put_registered(struct decision *d, int64_t id);
 /* settings.c */
 extern const char *const COMPATIBILITY_NAMES[];
 struct subject_seen decision_seen(const struct decision *d);
-bool decision_mode_allows(struct decision *d);
+bool decision_mirror_allows(struct decision *d);
+bool decision_mode_allows(struct decision *d); /* and the mirror */
 bool decision_has_room(struct decision *d, size_t bytes);
 
 #define ROUTE(method, pattern, name, ...) void registry_##name(struct decision *d);

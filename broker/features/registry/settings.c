@@ -1,5 +1,6 @@
 /* The routes of compatibility levels and modes. */
 #include "broker/features/registry/routes.h"
+#include "coord/image/schema_mirror.h"
 
 const char *const COMPATIBILITY_NAMES[] = {"inherited",
                                            "NONE",
@@ -26,11 +27,28 @@ static int8_t number_of(struct slice word, const char *const *names)
 struct subject_seen decision_seen(const struct decision *d)
 {
     return (struct subject_seen){d->subject, schemas_subject(d->img, d->subject).revision,
-                                 schemas_settings(d->img, d->subject)};
+                                 schemas_settings(d->img, d->subject), d->request->holder};
+}
+
+bool decision_mirror_allows(struct decision *d)
+{
+    const struct image_resource *holder = schemas_holder(d->img);
+    if (holder == NULL || d->request->mirrors)
+        return true;
+    if (schemas_state_of(holder) == SCHEMAS_SEALED)
+        return decision_fail(d, REGISTRY_UNAVAILABLE,
+                             "The sites of mirror " SLICE_FMT " are changing sides. Try again.",
+                             SLICE_ARG(holder->name));
+    return decision_fail(d, REGISTRY_NOT_PERMITTED,
+                         "This registry follows mirror " SLICE_FMT
+                         " until all its topics are promoted. Make the change at its source.",
+                         SLICE_ARG(holder->name));
 }
 
 bool decision_mode_allows(struct decision *d)
 {
+    if (!decision_mirror_allows(d))
+        return false;
     int8_t mode = schemas_settings(d->img, d->subject).mode;
     return mode == SUBJECT_READWRITE || mode == SUBJECT_IMPORT || d->request->mirrors ||
            decision_fail(d, REGISTRY_NOT_PERMITTED,
@@ -56,7 +74,7 @@ static struct subject_settings own_of(const struct decision *d)
 static void store(struct decision *d, struct subject_settings own)
 {
     struct set_subject c = {decision_seen(d), own};
-    if (d->code != 0 ||
+    if (d->code != 0 || !decision_mirror_allows(d) ||
         (c.subject.revision == 0 && d->subject.size > 0 && !decision_has_room(d, d->subject.size)))
         return;
     d->change = arena_printf(&d->arena, "compatibility=%s normalize=%s mode=%s",

@@ -1,5 +1,6 @@
 /* The routes that get a schema: they look it up, test it, register it, or import it. */
 #include "broker/features/registry/draft.h"
+#include "coord/image/schema_mirror.h"
 
 /* --- Compatibility --- */
 
@@ -121,6 +122,8 @@ static int32_t next_version(struct decision *d)
 
 static void submit(struct decision *d, const struct put_schema *c, const char *details)
 {
+    if (!decision_mirror_allows(d))
+        return;
     d->new_version = c->version;
     d->details = details;
     d->change = arena_printf(&d->arena, "version=%d", c->version);
@@ -173,7 +176,8 @@ static void version_register(struct decision *d, struct draft *draft)
 {
     const struct put_schema *c = &draft->put;
     const struct schema_version *v = draft_find(d, draft, SCHEMA_KEY_PRINTED, false);
-    if (v == NULL && (draft->normalize || c->subject.settings.mode != SUBJECT_READWRITE))
+    if (v == NULL && (draft->normalize || c->subject.settings.mode != SUBJECT_READWRITE ||
+                      schemas_holder(d->img) != NULL))
         v = draft_find(d, draft, SCHEMA_KEY_NORMALIZED, false);
     if (v != NULL && (c->schema.id <= 0 || c->schema.id == v->id) &&
         (c->version <= 0 || c->version == v->version))
@@ -194,7 +198,8 @@ static void version_import(struct decision *d, struct draft *draft)
         decision_fail(d, 400, "The field \"guid\" must be a UUID.");
     const struct image_schema *holder =
         schemas_find(d->img, subject_context(d->subject), c->schema.id);
-    if (holder != NULL && !schemas_are_same(holder, &c->schema))
+    d->id_is_taken = holder != NULL && !schemas_are_same(holder, &c->schema);
+    if (d->id_is_taken)
         decision_fail(d, REGISTRY_NOT_PERMITTED,
                       "Another schema has the id %d. Import into an empty registry or context.",
                       holder->id);

@@ -1,6 +1,7 @@
 /* MirrorFacts: what another cluster needs to change sides with this one. */
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/scans.h"
+#include "broker/features/registry/sites.h"
 #include "broker/node.h"
 #include "coord/image/image_mirrors.h"
 #include "coord/metadata/txn.h"
@@ -114,6 +115,7 @@ static void fill(struct request *req)
         topics_fill(img, &req->arena, out);
     if (in->wants_users)
         users_fill(img, &req->arena, out);
+    registry_facts(req->node->subsystems.registry, img, in, &req->arena, out);
     if ((in->wants_transactions || in->wants_ending) &&
         moment_fill(req, in->wants_transactions, out) != 0)
         out->error_code = ERR_KAFKA_STORAGE_ERROR;

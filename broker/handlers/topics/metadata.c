@@ -6,6 +6,7 @@
 #include "broker/core/requests/request.h"
 #include "broker/features/mirror/metadata/choice.h"
 #include "broker/features/offsets_topic/topic.h"
+#include "broker/features/registry/sites.h"
 #include "broker/handlers/topics/topic_create.h"
 #include "broker/node.h"
 #include "broker/observe/audit/audit.h"
@@ -236,6 +237,8 @@ static void finish(struct request *req)
         quorum_status(req->node->quorum, &status);
         out->cluster_id = req->image->cluster_id;
         out->generation = in->wants_generation ? image_tier_generation(req->image) : -1;
+        if (in->wants_generation)
+            out->schemas_stamp = registry_stamp(req->node->subsystems.registry, req->image);
         out->controller_id = controller_told(req, status.leader_id);
         brokers_fill(req, out);
     }

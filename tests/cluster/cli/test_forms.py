@@ -95,6 +95,8 @@ USES = {
     "mirror check --groups": (LIST, "billing,audit", f"{CHECK} --groups %", "Groups: 2"),
     "mirror check --without": (LIST, "acls,groups", f"{CHECK} --topics spare --without %",
                                "No problems"),
+    "mirror check --registry": (LIST, "http://<there>/a,http://<there>/b",
+                                f"{CHECK} --without schemas --registry %", "has no effect"),
     "mirror set --source": (ADDRESSES, BOTH, "mirror set old --source %", "^$"),
     **{f"mirror set --{name}": (LIST, sample, f"mirror set old --{name} %; {SQL}", stored)
        for name, sample, stored in (("topics", "orders,ord.*", r"orders\|ord\.\*"),
@@ -149,6 +151,7 @@ NO_FORMS = {
     *(f"mirror {verb} --{name}" for verb in ("create", "failback", "reverse")
       for name in ("source", "topics", "groups", "without", "except", "accept")),
     "mirror check --accept", "mirror promote --accept",
+    "mirror create --registry", "mirror set --registry",
     "queue reset --topic",  # the same function as `group reset`
 }
 # The help of Kafka's tools does not say what a value is. These are single values, or have a syntax

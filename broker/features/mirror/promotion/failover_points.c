@@ -10,6 +10,7 @@
 #include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/promotion/sites.h"
+#include "broker/features/mirror/schemas/follow.h"
 #include "coord/image/image_tier.h"
 #include "coord/image/level.h"
 #include "coord/quorum/quorum_mirrors.h"
@@ -175,6 +176,8 @@ void failover_point_advance(struct mirror_task *task, struct buffer *waiting)
     }
     int64_t heard_ms = self_wall_ms(task->parts->self);
     const struct mirror_facts_response *next = point_next(task, topics, count, waiting);
+    if (next != NULL && !schemas_keep_up(task)) /* its records need their schemas */
+        next = NULL;
     const struct mirror_facts_response *point = next != NULL ? next : stored_read(task);
     if (point == NULL)
         return;

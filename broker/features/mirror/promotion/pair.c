@@ -1,6 +1,7 @@
 /* See pair.h. */
 #include "broker/features/mirror/promotion/pair.h"
 
+#include "coord/image/schema_mirror.h"
 #include "proto/base/mutant.h"
 #include "proto/base/vec.h"
 #include "proto/text/names.h"
@@ -137,8 +138,9 @@ bool pair_any_failed_over(const struct image *img, const struct image_resource *
 
 struct slice pair_option_name(struct slice name, struct arena *arena)
 {
-    static const char STAYING[] = MIRROR_SOURCE "," MIRROR_CLUSTER_ID "," MIRROR_GENERATION
-                                                "," MIRROR_IS_PAUSED "," MIRROR_FAILED_OVER;
+    static const char STAYING[] =
+        MIRROR_SOURCE "," MIRROR_CLUSTER_ID "," MIRROR_GENERATION "," MIRROR_IS_PAUSED
+                      "," MIRROR_FAILED_OVER "," MIRROR_REGISTRY "," MIRROR_SCHEMAS;
     struct slice rest = name, first;
     if (names_have(slice_from_text(STAYING), name) || !slice_next(&rest, '.', &first) ||
         MUTANT(MUTANT_PAIR_DROPS_OPTIONS))

@@ -14,6 +14,7 @@
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/sites.h"
+#include "broker/features/mirror/schemas/follow.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
@@ -230,6 +231,8 @@ static bool try_once(struct promotion *p)
         return false;
     bool reverses = (p->attempt & PROMOTE_REVERSES) != 0;
     if (!group_settings_copy_all(task) && reverses) /* the other site will take ours */
+        return false;
+    if (!schemas_catch_up(task))
         return false;
     if (!offsets_freshen(task))
         return task_problem(

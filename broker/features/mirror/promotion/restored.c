@@ -2,6 +2,7 @@
  * than the stored one (records/source.c), so neither records nor rights go back by themselves. */
 #include "broker/features/mirror/promotion/cuts.h"
 #include "broker/features/mirror/promotion/sites.h"
+#include "broker/features/mirror/schemas/follow.h"
 #include "coord/image/image_tier.h"
 
 bool generation_ask(struct mirror_task *task, struct slice *out)
@@ -101,6 +102,7 @@ bool restored_follow(struct mirror_task *task, bool dry)
                   "In all, %lld offsets are set aside. Groups, settings, ACLs and quotas go back "
                   "to the source's.",
                   (long long)sum);
+    good = good && schemas_rejoin(task, dry);
     if (!good || dry)
         return good;
     task_submit(task,

@@ -11,6 +11,7 @@
 #include "broker/features/mirror/metadata/queue_starts.h"
 #include "broker/features/mirror/promotion/cuts.h"
 #include "broker/features/mirror/promotion/promote.h"
+#include "broker/features/mirror/schemas/follow.h"
 #include "coord/image/image_tier.h"
 #include "proto/base/clock.h"
 #include "proto/base/order.h"
@@ -365,7 +366,7 @@ static bool state_hand_over(struct turning *t, const struct image_topic **topics
         queue_starts_hand_over(t->task);
     }
     return offsets_hand_over(t->task, topics, count) &&
-           mirror_set(t->task, MIRROR_FAILED_OVER, SLICE_NULL);
+           mirror_set(t->task, MIRROR_FAILED_OVER, SLICE_NULL) && schemas_hand_over(t->task);
 }
 
 static bool follow(struct turning *t)
@@ -431,6 +432,7 @@ static bool give_up(struct turning *t, bool created)
                             SLICE_ARG(cause));
     }
     struct delete_mirror c = {task->name, false, self_wall_ms(task->parts->self)};
+    (void)schemas_unseal(task);
     if (created)
         task_submit(task, COMMAND(delete_mirror, &c), "delete mirror", task->name);
     (void)task_wait(task);
@@ -471,8 +473,10 @@ bool sites_turn(struct mirror_task *task, struct turn *turn)
     if (creates)
         check_patterns(task, m);
     enum pair_step step = !creates || options_take(&t) ? look(&t) : STEP_REFUSE;
+    if (step == STEP_REFUSE || !schemas_tell_losses(task))
+        return false;
     size_t said = task->findings.count;
-    if (step == STEP_REFUSE || plans_make(&t) == NULL)
+    if (plans_make(&t) == NULL)
         return false;
     if (turn->dry)
         return true;
@@ -482,7 +486,7 @@ bool sites_turn(struct mirror_task *task, struct turn *turn)
         ledger_clear(task); /* it is left from an earlier change of sides */
     if (creates && !mirror_create(task, turn->mirror, m->cluster_id))
         return false;
-    if (!steps_take(&t, step))
+    if (!schemas_seal(task) || !steps_take(&t, step))
         return give_up(&t, creates);
     former_delete(&t);
     return true;

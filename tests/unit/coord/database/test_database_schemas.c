@@ -1,6 +1,7 @@
 /* The registry's commands where they race, its ids, and that the database gives its rows back. */
 #include "coord/image/image_list.h"
 #include "coord/image/image_schemas.h"
+#include "coord/image/schema_mirror.h"
 #include "stored_kit.h"
 
 static struct subject_seen seen(struct node *n, const char *subject)
@@ -8,7 +9,7 @@ static struct subject_seen seen(struct node *n, const char *subject)
     const struct image *img = kit_image(&n->k);
     struct slice name = slice_from_text(subject);
     return (struct subject_seen){name, schemas_subject(img, name).revision,
-                                 schemas_settings(img, name)};
+                                 schemas_settings(img, name), SLICE("")};
 }
 
 static struct put_schema plan(struct node *n, const char *subject, int32_t version,
@@ -85,6 +86,47 @@ static void skipped_ids_are_left_out_in_every_context_and_ids_do_not_wrap(void *
     assert_int_equal(put(n, plan(n, "t", 1, "a")), 1);
 }
 
+static void mirror_add(struct node *n, struct slice name)
+{
+    struct image_config id = {SLICE(MIRROR_CLUSTER_ID), SLICE("other")};
+    assert_int_equal(RUN(n, create_mirror, name, &id, 1), ERR_NONE);
+}
+
+static void a_change_that_arrives_after_a_change_of_sides_is_refused(void **state)
+{
+    struct node *n = *state;
+    struct put_schema own = plan(n, "s", 2, "b"), copied = own;
+    struct slice m = copied.subject.holder = SLICE("m");
+    mirror_add(n, m);
+    mirror_add(n, SLICE("second"));
+    assert_int_equal(RUN(n, follow_schemas, m, SCHEMAS_NONE, SCHEMAS_SEALED, 0), ERR_NONE);
+    assert_int_equal(RUN(n, follow_schemas, SLICE("second"), SCHEMAS_NONE, SCHEMAS_JOINING, 0),
+                     SCHEMAS_CHANGED);
+    assert_int_equal(put(n, own), -SCHEMAS_CHANGED);
+    assert_int_equal(put(n, copied), -SCHEMAS_CHANGED);
+    assert_int_equal(RUN(n, follow_schemas, m, SCHEMAS_SEALED, SCHEMAS_JOINING, 7000000), ERR_NONE);
+    assert_int_equal(RUN(n, follow_schemas, m, SCHEMAS_JOINING, SCHEMAS_RELEASED, 0), ERR_NONE);
+    assert_int_equal(RUN(n, follow_schemas, m, SCHEMAS_JOINING, SCHEMAS_FOLLOWING, 0),
+                     SCHEMAS_CHANGED);
+    assert_int_equal(put(n, copied), -SCHEMAS_CHANGED);
+    assert_in_range(put(n, own), 7500001, 7940001);
+}
+
+static void references_follow_a_version_that_is_set_aside(void **state)
+{
+    struct node *n = *state;
+    struct put_schema c = plan(n, ":.c:t", 1, "b");
+    c.references = &(struct command_reference){SLICE("A"), SLICE(":.:s"), SLICE("s"), 1, 1};
+    c.references_count = 1;
+    assert_int_equal(put(n, c), 1);
+    assert_int_equal(RUN(n, drop_schema, seen(n, "s"), 1, false), ERR_NONE);
+    const struct image *img = kit_image(&n->k);
+    const struct schema_reference *r =
+        schemas_references(img, schemas_find(img, SLICE(".c"), 1), NULL);
+    assert_true(slice_equals_text(r->given_subject, ":.:__stray.s"));
+    assert_int_equal(RUN(n, delete_schemas, seen(n, "__stray.s"), 1, true), SCHEMAS_CHANGED);
+}
+
 static int64_t floor_after_restore(bool has_schema, int32_t skipped_before)
 {
     struct node *n = node_new();
@@ -125,6 +167,8 @@ int main(void)
         TEST(a_decision_on_an_older_state_is_refused),
         TEST(a_reference_and_a_delete_exclude_each_other),
         TEST(skipped_ids_are_left_out_in_every_context_and_ids_do_not_wrap),
+        TEST(a_change_that_arrives_after_a_change_of_sides_is_refused),
+        TEST(references_follow_a_version_that_is_set_aside),
         cmocka_unit_test(two_restores_of_one_backup_go_on_with_different_ids),
         cmocka_unit_test(restores_do_not_use_up_the_ids_of_a_cluster_without_schemas),
     };

@@ -1,0 +1,54 @@
+/* See schema_mirror.h. */
+#include "coord/image/schema_mirror.h"
+
+#include "coord/image/image_schemas.h"
+#include "proto/base/vec.h"
+
+struct slice schemas_state_name(enum schemas_state state)
+{
+    static const char *const NAMES[] = {NULL, "released", "sealed", "joining", "following"};
+    return slice_from_text(NAMES[state]);
+}
+
+enum schemas_state schemas_state_of(const struct image_resource *mirror)
+{
+    for (enum schemas_state s = SCHEMAS_RELEASED; mirror != NULL && s < SCHEMAS_STATES; s++)
+        if (slice_equal(mirror_setting(mirror, MIRROR_SCHEMAS), schemas_state_name(s)))
+            return s;
+    return SCHEMAS_NONE;
+}
+
+bool schemas_are_held(enum schemas_state state)
+{
+    return state >= SCHEMAS_SEALED;
+}
+
+bool schemas_are_copied(enum schemas_state state)
+{
+    return state >= SCHEMAS_JOINING;
+}
+
+const struct image_resource *schemas_holder(const struct image *img)
+{
+    int count;
+    const struct image_resource *mirrors = image_mirrors(img, &count);
+    FOR_EACH (mirror, mirrors, count)
+        if (schemas_are_held(schemas_state_of(mirror)))
+            return mirror;
+    return NULL;
+}
+
+bool subject_is_stray(struct slice subject)
+{
+    struct slice plain = subject_plain(subject), prefix = SLICE(STRAY_PREFIX);
+    return plain.size > prefix.size && memcmp(plain.data, prefix.data, prefix.size) == 0;
+}
+
+int64_t schemas_highest_id(const struct image *img)
+{
+    int64_t highest = MAX(schemas_id_floor(img), schemas_subject(img, SLICE("")).last_id);
+    for (const struct schema_subject *s = NULL;
+         (s = schemas_subjects(img, SLICE(":."), s)) != NULL;)
+        highest = MAX(highest, s->last_id);
+    return highest;
+}
