@@ -1,5 +1,6 @@
 """Compares a site with the promises, as a client sees it. It changes nothing there."""
-from sites import Finding, Refused, eventually, expect
+from model import Version
+from sites import Finding, Refused, eventually, expect, offers
 
 
 def some(values):
@@ -73,6 +74,16 @@ def access(site, promises):
                           for row in site.ask("quota", "list")}, promises.quotas)
 
 
+def schemas(site, promises):
+    found = {(v["subject"], v["version"]): Version(v["id"], v["schema"], v.get("deleted", False))
+             for v in site.registry("GET", "/schemas?deleted=true&subjectPrefix=:*:")
+             if "__stray." not in v["subject"]}
+    same(site, "schemas", found, promises.schemas)
+    for subject in {subject for subject, _ in found}:
+        same(site, "schemas", site.registry("GET", f"/config/{subject}?defaultToGlobal=true"),
+             {"compatibilityLevel": promises.levels.get(subject, "BACKWARD")})
+
+
 def one_topic(site, name, topic, is_copy):
     records(site, name, topic)
     promised = topic.copied_settings() if is_copy else topic.settings
@@ -93,3 +104,5 @@ def compare(site, promises, is_copy=False):
         eventually(lambda: one_topic(site, name, topic, is_copy))
     eventually(lambda: access(site, promises))
     eventually(lambda: offsets(site, promises))
+    if offers("schema list"):
+        eventually(lambda: schemas(site, promises))

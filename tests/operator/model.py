@@ -65,11 +65,20 @@ class Topic:
 
 
 @dataclasses.dataclass
+class Version:
+    id: int
+    text: str
+    deleted: bool = False
+
+
+@dataclasses.dataclass
 class Promises:
     topics: dict = field(default_factory=dict)
     users: set = field(default_factory=set)
     acls: set = field(default_factory=set)  # the users who may read
     quotas: dict = field(default_factory=dict)  # bytes a second, by user
+    schemas: dict = field(default_factory=dict)  # versions, by subject and number
+    levels: dict = field(default_factory=dict)  # of compatibility, by subject
 
 
 @dataclasses.dataclass
@@ -94,6 +103,7 @@ class World:
         self.saved = None  # the last backup of the whole cluster
         self.kept = {}  # deleted topics that can come back, by name
         self.written = {}  # every committed record, by its topic's number and its value
+        self.schema_ids = {}  # every schema that any site has taken, by its subject and id
         self.counter = 0
 
     @property

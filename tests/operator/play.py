@@ -18,11 +18,12 @@ from sites import Finding, Refused
 from steps import STEPS, possible
 from steps_clients import finish_jobs
 from steps_nodes import try_each_leader
+from steps_schemas import register_next
 
 for module in sorted(pathlib.Path(__file__).parent.glob("steps_*.py")):
     importlib.import_module(module.stem)
 
-SUBJECTS = sorted({step.subject for step in STEPS.values()} - {"always"})
+SUBJECTS = sorted({step.subject for step in STEPS.values()} - {"always", "schemas"})
 
 
 def name_of(text):
@@ -31,9 +32,9 @@ def name_of(text):
 
 def drawn(seed, length):
     """A seed keeps to a few subjects, so that their steps meet each other. It prefers steps that
-    it has not taken yet."""
+    it has not taken yet. Steps with schemas are quick, so every seed has some in between."""
     def plan(world):
-        chance = random.Random(seed)
+        chance, aside = random.Random(seed), random.Random(f"schemas {seed}")
         subjects = {"always", *chance.sample(SUBJECTS, chance.choice((2, 3, 3, 4, len(SUBJECTS))))}
         yield f"begin:{3 if subjects & {'nodes', 'backups'} else chance.choice((1, 3))}"
         taken = []
@@ -45,6 +46,10 @@ def drawn(seed, length):
             yield chance.choice(sorted(possible(world, last)))
             if STEPS[last].lingers and chance.random() < 0.7:
                 yield "rest"
+            changes = sorted(text for name, step in STEPS.items() if step.subject == "schemas"
+                             for text in possible(world, name))
+            if changes and aside.random() < 0.3:
+                yield aside.choice(changes)
     return plan
 
 
@@ -78,6 +83,7 @@ def take_steps(world, plan, run, verbose):
             run.refused[len(run.steps) - 1] = reason
         world.site.settle()
         compare(world.site, world.promises)
+        register_next(world)
         if verbose:
             print(f"  {time.monotonic() - began:4.1f} s  {text}")
     try_each_leader(world)

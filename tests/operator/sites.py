@@ -1,5 +1,7 @@
 """One cluster as its operator has it: files, processes and the command line."""
+import contextlib
 import functools
+import http.client
 import json
 import os
 import shutil
@@ -122,6 +124,8 @@ class Site:
             "controller.quorum.voters":
                 ",".join(f"{n}@{self.address(n, 1000)}" for n in range(1, self.size + 1)),
             "default.replication.factor": self.size, "min.insync.replicas": min(self.size, 2)}
+        if offers("schema list"):
+            settings["schema.registry.listener"] = f"http://{self.address(node, 510)}"
         path = self.dir / f"{node}.properties"
         path.write_text("".join(f"{key}={value}\n" for key, value in settings.items()))
         return path
@@ -174,6 +178,24 @@ class Site:
     def do(self, *words, text=""):
         """Repeats a command that has to work."""
         return eventually(lambda: self.ask(*words, text=text))
+
+    def registry(self, method, path, body=None, done=()):
+        """Repeats a request that has to work. The error codes in `done` say that it did before."""
+        def attempt():
+            self.check_alive()
+            conn = http.client.HTTPConnection(self.address(min(self.running), 510),
+                                              timeout=PATIENCE_S)
+            try:
+                with contextlib.closing(conn):
+                    conn.request(method, path, body and json.dumps(body))
+                    answer = conn.getresponse()
+                    found = json.load(answer)
+            except OSError as reason:
+                raise Refused(f"{method} {path}: {reason}") from None
+            expect(answer.status == 200 or found["error_code"] in done, "schemas",
+                   f"{method} {path} in {self.name}: {found}")
+            return found
+        return eventually(attempt)
 
     def partitions(self, topic):
         return self.do("topic", "describe", topic)[0]["partitions"]

@@ -6,6 +6,7 @@ from compare import compare, same
 from sites import Finding, Refused, Site, eventually, expect
 from steps import step, when
 from steps_clients import USERS, new_records, send, user_set
+from steps_schemas import register_unseen
 from steps_topics import remove
 
 
@@ -97,6 +98,7 @@ def fail_over(w, how):
         w.copy.end()
         for name, topic in w.topics.items():
             send(w.site, name, new_records(w, topic))
+        register_unseen(w)
     w.site.end()
     w.copy.start(*w.copy.nodes)
     w.copy.settle()
