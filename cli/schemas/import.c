@@ -131,6 +131,10 @@ static int import(struct sr_session *from, struct sr_session *to, const char *to
     names_shorten(&target, context_of_url(to->arena, to_url));
     struct sr_plan plan = sr_plan_make(from->arena, &source, &target);
     int status = plan_run(to, &plan, dry, json);
+    bool has_run =
+        !dry && plan.conflicts == 0 && (status == STATUS_DONE || status == STATUS_REFUSED);
+    if (has_run && !sr_ids_reserve(to, &source))
+        status = schemas_say(to, "cannot reserve the ids that were not copied");
     sr_plan_deinit(&plan);
     return status;
 }

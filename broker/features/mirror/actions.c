@@ -92,7 +92,8 @@ static struct slice setting_stored(struct arena *arena, const struct alter_mirro
     if (slice_equals_text(s->name, ACCEPT_ONCE))
         return SLICE_NULL;
     if (s->value.size == 0 ||
-        (!patterns && !names_have(SLICE(MIRROR_WITHOUT "," MIRROR_ACCEPT "," MIRROR_REGISTRY), s->name)))
+        (!patterns &&
+         !names_have(SLICE(MIRROR_WITHOUT "," MIRROR_ACCEPT "," MIRROR_REGISTRY), s->name)))
         return s->value;
     for (struct slice rest = s->value, entry; names_next_pattern(&rest, &entry);)
         buffer_printf(&b, "%s" SLICE_FMT,

@@ -165,6 +165,10 @@ void registry_get_schema(struct decision *d)
         return;
     json_open(&d->out, '{');
     fields_put(d, s);
+    if (decision_flag(d, d->query, "fetchMaxId")) {
+        struct slice context = subject_prefix(schemas_uses(d->img, s, SLICE_NULL, NULL)->subject);
+        json_key_number(&d->out, "maxId", schemas_subject(d->img, context).last_id);
+    }
     json_close(&d->out, '}');
 }
 

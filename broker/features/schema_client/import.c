@@ -5,6 +5,7 @@
 
 #define CONTENTS_BYTES_MAX ((size_t)2 << 30)
 #define DELETED_ALREADY    40406
+#define RESERVED_IDS       100000
 
 /* These change what clients get, or what may be registered. */
 static const char OTHER_SETTINGS[] =
@@ -73,6 +74,34 @@ static bool versions_get(struct sr_session *s, struct sr_subject *subject)
     return true;
 }
 
+static const struct json *id_get(struct sr_session *s, struct slice context, int32_t id)
+{
+    struct slice path = arena_printf(s->arena, "/schemas/ids/%d?fetchMaxId=true%s", id,
+                                     context.size > 0 ? "&subject=" : "");
+    return sr_get(s, JSON_MAP, sr_path(s, (const char *)path.data, context, "%s", ""));
+}
+
+static bool highest_ids_get(struct sr_session *s, struct sr_contents *all)
+{
+    struct sr_subject *named = all->subjects;
+    FOR_EACH (it, all->subjects, all->count) {
+        size_t size = sr_context_of(it->name).size;
+        named = size == it->name.size ? it : named;
+        struct sr_subject *context = size > 0 ? named : all->subjects;
+        FOR_EACH (v, it->versions, it->versions_count)
+            context->highest_id = MAX(context->highest_id, v->id);
+    }
+    FOR_EACH (it, all->subjects, all->count) {
+        if (it->highest_id == 0)
+            continue;
+        int32_t told = sr_number(id_get(s, it->name, it->highest_id), "maxId");
+        if (sr_is_passing(s->status))
+            return false;
+        it->highest_id = MAX(it->highest_id, told);
+    }
+    return true;
+}
+
 bool sr_contents_read(struct sr_session *s, struct sr_contents *out)
 {
     size_t count;
@@ -95,7 +124,7 @@ bool sr_contents_read(struct sr_session *s, struct sr_contents *out)
             return it->name.size > 0 && sr_fail(s, s->status, SLICE_FMT ": " SLICE_FMT,
                                                 SLICE_ARG(it->name), SLICE_ARG(s->why));
     }
-    return true;
+    return highest_ids_get(s, out);
 }
 
 /* --- Writing --- */
@@ -175,4 +204,23 @@ bool sr_step_take(struct sr_session *target, const struct sr_step *step)
     default:
         return mode_set(target, step->subject->name, step->subject->mode);
     }
+}
+
+/* The API has no route for this. But a registry remembers the highest id that was imported. */
+bool sr_ids_reserve(struct sr_session *s, const struct sr_contents *source)
+{
+    FOR_EACH (it, source->subjects, source->count) {
+        struct sr_version v = {.version = -1, .type = SLICE("AVRO"), .text = SLICE("\"null\"")};
+        v.id = MIN(it->highest_id, INT32_MAX - RESERVED_IDS) + RESERVED_IDS;
+        if (it->highest_id == 0 || id_get(s, it->name, it->highest_id) != NULL ||
+            id_get(s, it->name, v.id) != NULL)
+            continue;
+        v.subject = arena_printf(s->arena, SLICE_FMT "__reserved-ids", SLICE_ARG(it->name));
+        if (!mode_set(s, v.subject, SLICE("IMPORT")) ||
+            sr_version_post(s, sr_path(s, "/subjects/", v.subject, "/versions"), &v) == NULL ||
+            !unset(s, sr_path(s, "/subjects/", v.subject, "%s", "")) ||
+            !unset(s, sr_path(s, "/subjects/", v.subject, "?permanent=true")))
+            return false;
+    }
+    return true;
 }

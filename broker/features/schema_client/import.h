@@ -20,6 +20,7 @@ struct sr_subject {
     struct slice other;          /* the name of a further setting, which cannot be copied */
     struct sr_version *versions; /* the oldest first */
     size_t versions_count;
+    int32_t highest_id; /* of a context: that it ever had, as far as the registry tells it */
 };
 
 struct sr_contents {
@@ -60,3 +61,6 @@ struct sr_plan sr_plan_make(struct arena *arena, const struct sr_contents *sourc
 void sr_plan_deinit(struct sr_plan *plan);
 
 bool sr_step_take(struct sr_session *target, const struct sr_step *step) MUST_CHECK;
+/* After the steps. Records may carry ids that were left out, or that the source has deleted. So the
+ * target's new ids jump ahead in each context whose highest id it lacks. */
+bool sr_ids_reserve(struct sr_session *target, const struct sr_contents *source) MUST_CHECK;

@@ -151,3 +151,18 @@ def test_a_list_that_the_registry_cuts_is_read_to_its_end():
     for answers in pages, {"/subjects": names}:
         with other_registry(answers) as (url, _):
             assert run("schema", "list", "-n", "--registry", url).split() == names
+
+
+def test_an_import_gives_out_no_id_that_it_left_out(make_cluster):
+    source, target = (Registry(with_registry(make_cluster, 1), 1) for _ in range(2))
+    source.register(":.c:kept", '"int"')
+    gone = source.register(":.c:gone", '"long"')
+    schema(source, "delete", ":.c:gone", "--permanent", "-y")
+    for _ in range(2):
+        schema(target, "import", source.url)
+    ruled = {"schema": '"int"', "id": 9, "version": 1, "ruleSet": {"domainRules": [{"name": "e"}]}}
+    with other_registry({"/subjects": ["r"], "/subjects/r/versions": [1],
+                         "/subjects/r/versions/1": ruled}) as (url, _):
+        schema(target, "import", url, status=1)
+    assert target.get("/subjects?deleted=true") == [":.c:kept"]
+    assert target.register(":.c:new", '"float"') > gone and target.register("new", '"float"') > 9
