@@ -313,6 +313,7 @@ static const struct option MIRROR_CREATE[] = {
     {0, "rate", "BYTES", "copy at most so many bytes per second and broker"},
     {0, "keep-longer", NULL, "keep records that the source deletes, by the retention here"},
     {0, "consistent", NULL, "keep a point for failover --consistent; the source is Millrace"},
+    {0, "no-consistent", NULL, "keep no such point (the default)"},
     {0}};
 /* `mirror failback` skips the first two. */
 static const struct option MIRROR_REVERSE[] = {

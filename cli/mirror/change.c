@@ -66,6 +66,11 @@ int run_mirror_create(struct cluster *c, const struct args *a)
     if (strchr(arg(a, "registry") ?: "", '@') != NULL) /* the audit would show it */
         return say(STATUS_USAGE, "--registry takes no login. That belongs into the mirror's file, "
                                  "as basic.auth.user.info");
+    if (arg(a, "no-consistent") != NULL && arg(a, "consistent") != NULL)
+        return say(STATUS_USAGE, "give either --consistent or --no-consistent");
+    if (arg(a, "no-consistent") != NULL && sets)
+        in.settings[in.settings_count++] =
+            (struct alter_mirror_setting){SLICE("consistent"), SLICE_NULL};
     if (slice_is_null(in.source) && (!sets || in.settings_count == 0))
         return say(STATUS_USAGE, sets ? "name what shall change. See millrace mirror set --help"
                                       : "name the source's brokers: --source HOST:PORT,...");

@@ -76,6 +76,9 @@ def test_options_pass_every_change_of_sides(sites):
     assert "Run millrace mirror failback there" in east.mirror("failback", "--yes", status=1)
     west.mirror("failback", "--yes")
     assert options <= set(west.mirror("status", status=None).split())
+    west.mirror("set", "--no-consistent")
+    until(lambda: options - set(west.mirror("status", status=None).split()) == {"consistent=true"},
+          60, "the end of that option alone")
 
 
 def test_a_failback_deletes_no_rights_that_may_never_have_been_copied(sites):
