@@ -231,3 +231,24 @@ def test_tiers_pass_a_failover_and_the_failback(sites):
     until(lambda: east.settings("even")["local.retention.ms"] == "3600000")
     east.run("topic", "undelete", "ahead", "--as", "former")
     east.await_values("former", [*range(5), "only-in-east"])
+
+
+def test_a_failover_of_one_topic_lets_its_groups_in_while_the_source_is_silent(sites):
+    east, west = sites
+    east.create("stays")
+    east.commit("readers", "orders", 5)
+    east.run("config", "set", "group", "workers", "share.auto.offset.reset=earliest")
+    east.work("workers", "orders", 4)
+    west.mirror("create")
+    west.await_values("orders", range(10))
+    until(lambda: west.committed("readers", "orders").offset == 5)
+    until(lambda: west.queue_starts("workers") == [4])
+    east.cluster.pause(1)
+    try:
+        west.mirror("failover", "orders", "--yes")
+        with west.cluster.connect(1) as conn:
+            until(lambda: groups.join_group(conn, "readers").error != LOADING)
+        assert west.work("workers", "orders", 6) == [*"456789"]
+    finally:
+        east.cluster.resume(1)
+    assert west.states("east")["stays"] == "following"
