@@ -1,7 +1,5 @@
 /* millrace mirror verify: reads both clusters as a client, and compares them. */
 
-#include "broker/features/schema_client/pages.h"
-#include "broker/features/schema_client/remote.h"
 #include "cli/commands.h"
 #include "cli/mirror/compare.h"
 #include "cli/output/table.h"
@@ -10,17 +8,12 @@
 #include "proto/base/json.h"
 #include "proto/text/text_file.h"
 
-#define CATCH_UP_MS      10000
-#define PAUSE_MS         500
-#define REQUEST_MS       30000
-#define REGISTRY_RETRIES 2
+#define CATCH_UP_MS 10000
 
 struct verifying {
     struct sides sides;
     struct map earlier; /* "topic partition" -> 1 + the offset up to which it was equal */
     int64_t partitions, different, bytes;
-    int64_t began_ms;           /* of the comparison of all else */
-    struct sr_remote *registry; /* of the source; NULL until it is needed */
 };
 
 static struct slice earlier_key(struct arena *arena, struct slice topic, struct slice partition)
@@ -173,90 +166,24 @@ int accepts_check(const struct args *a)
         "--accept takes the names that mirror verify shows in brackets, whole or up to a colon");
 }
 
-/* NULL: it cannot be reached now. */
-static struct channel **channel_to(struct cluster *c, int32_t broker)
-{
-    struct metadata_response m;
-    bool any = broker == COMPARE_ANY_BROKER;
-    if ((any ? c->first == NULL : cluster_node(c, broker) == NULL) &&
-        !cluster_metadata_again(c, NULL, 0, &m))
-        return NULL;
-    struct cluster_node *node = cluster_node(c, broker);
-    return any ? &c->first : node != NULL && cluster_stream(c, node) ? &node->stream : NULL;
-}
-
-static enum error_code ask(void *arg, const struct compare_question *q, struct arena *arena,
-                           void *out)
-{
-    struct sides *s = &((struct verifying *)arg)->sides;
-    struct channel **channel = channel_to(q->side == AT_SOURCE ? &s->source : s->here, q->broker);
-    if (channel == NULL)
-        return ERR_NETWORK_EXCEPTION;
-    int16_t version = channel_version(*channel, q->api_key, q->version_max);
-    if (version < 0)
-        return ERR_UNSUPPORTED_VERSION;
-    if (channel_ask_any(*channel, q->api_key, version, q->in, arena, out, REQUEST_MS) == 0)
-        return ERR_NONE;
-    channel_close(*channel);
-    *channel = NULL;
-    return ERR_NETWORK_EXCEPTION;
-}
-
-static struct sr_remote *registry_connect(struct sides *s, struct buffer *why)
-{
-    struct settings *settings = &s->source.settings;
-    struct sr_remote_options options = {REQUEST_MS, REGISTRY_RETRIES,
-                                        .password = s->source.rules.password};
-    if (settings_finish(settings, sr_setting_is_known, why) < 0)
-        return NULL;
-    FOR_EACH (it, s->mirror.settings, s->mirror.settings_count)
-        if (slice_equals_text(it->name, "registry") && setting(settings, SR_URL) == NULL)
-            settings_put(
-                settings, SR_URL,
-                (const char *)arena_printf(&s->here->arena, SLICE_FMT, SLICE_ARG(it->value)).data);
-    options.user = sr_settings_inherit_login(settings) ? s->source.rules.user : NULL;
-    return sr_remote_new(settings, options, why);
-}
-
-static const struct mirror_facts_page *get(void *arg, const struct slice *paths, size_t *count,
-                                           struct arena *arena)
-{
-    struct verifying *v = arg;
-    struct buffer why = {0};
-    if (v->registry == NULL)
-        v->registry = registry_connect(&v->sides, &why);
-    const struct mirror_facts_page *pages =
-        v->registry != NULL ? sr_pages_get(sr_remote_client(v->registry), paths, *count, arena)
-                            : sr_pages_fail(buffer_slice(&why), count, arena);
-    buffer_deinit(&why);
-    return pages;
-}
-
-static int64_t pause_once(void *arg)
-{
-    pause_ms(PAUSE_MS);
-    return clock_monotonic_ms() - ((const struct verifying *)arg)->began_ms;
-}
-
+/* A broker runs coord/compare. This user may not see all groups, ACLs and quotas. */
 static int rest_verify(struct verifying *v, const struct args *a)
 {
     struct cluster *c = v->sides.here;
-    struct compare_order order = {.mirror = v->sides.mirror.name,
-                                  .topics =
-                                      cluster_names(c, a->words.items + 1, (int)a->words.count - 1),
-                                  .topics_count = (int32_t)a->words.count - 1,
-                                  .accepted = slice_from_text(arg(a, "accept")),
-                                  .user = slice_from_text(v->sides.source.rules.user),
-                                  .patience_ms = CATCH_UP_MS,
-                                  .ask = ask,
-                                  .get = get,
-                                  .pause = pause_once,
-                                  .arg = v};
-    int32_t count;
+    struct alter_mirror_setting once = {SLICE("accept.once"), slice_from_text(arg(a, "accept"))};
+    struct alter_mirror_request in = {
+        .action = SLICE("compare"),
+        .mirror = v->sides.mirror.name,
+        .topics = cluster_names(c, a->words.items + 1, (int)a->words.count - 1),
+        .topics_count = (int32_t)a->words.count - 1,
+        .settings = &once,
+        .settings_count = 1};
+    struct alter_mirror_response out;
     char size[24];
-    v->began_ms = clock_monotonic_ms();
-    const struct mirror_finding *findings = compare_run(&order, &c->arena, &count);
-    int status = findings_print(c, findings, count);
+    int status = mirror_alter(c, &in, &out);
+    if (status != STATUS_DONE)
+        return status;
+    status = findings_print(c, out.findings, out.findings_count);
     bytes_text(v->bytes, size);
     if (!c->json)
         printf("%lld of %lld partitions are equal. %s were compared.\n",
@@ -277,7 +204,6 @@ int run_mirror_verify(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE)
         status = rest_verify(&v, a);
     map_deinit(&v.earlier);
-    sr_remote_free(v.registry);
     sides_close(&v.sides);
     return status;
 }

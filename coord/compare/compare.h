@@ -22,6 +22,9 @@ struct compare_order {
     struct slice accepted; /* besides what the mirror's settings accept */
     struct slice user;     /* of the mirror at the source, who needs no password here */
     int64_t patience_ms;   /* how long the mirror may take to copy a change */
+    /* They were copied just now. So a right that only this cluster has, or an offset that is ahead,
+     * was set here, and is only listed. */
+    bool rights_are_fresh, offsets_are_fresh;
     /* Fills `out`, whose parts are in the arena. ERR_UNSUPPORTED_VERSION: the broker does not serve
      * the request. ERR_NETWORK_EXCEPTION: it has not answered. */
     enum error_code (*ask)(void *arg, const struct compare_question *q, struct arena *arena,

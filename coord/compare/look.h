@@ -74,5 +74,5 @@ void quotas_look(struct look *l);
 void users_look(struct look *l);
 void schemas_look(struct look *l);
 
-/* Compares the settings of these groups, and of all others that have some. */
+/* Compares the settings of the groups that have some, or of these if the source does not tell. */
 void group_settings_look(struct look *l, struct map *groups);

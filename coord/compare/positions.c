@@ -158,14 +158,15 @@ static void positions_look(struct look *l, bool shares)
         if (is_copied(l, entry->key, at))
             continue;
         struct slice ours = here < 0 ? SLICE("none") : LOOK_TEXT(l, "%lld", (long long)here);
-        if (here < there || map_find(&p.moved, at->group) == NULL)
+        bool reads_here = l->order->offsets_are_fresh || map_find(&p.moved, at->group) != NULL;
+        if (here < there || !reads_here)
             look_differs(l, MAY_PASS, entry->key,
                          "Group " SLICE_FMT " has %soffset %lld of topic " SLICE_FMT
                          ", partition %d, at the source, and " SLICE_FMT " here.",
                          SLICE_ARG(at->group), shares ? "start " : "", (long long)there,
                          SLICE_ARG(at->topic->name), at->partition, SLICE_ARG(ours));
         else if (map_put(&ahead, at->group, l) == NULL)
-            look_note(l, "Group " SLICE_FMT " has had members here, and is ahead of the source.",
+            look_note(l, "Group " SLICE_FMT " is further on here than at the source.",
                       SLICE_ARG(at->group));
     }
     l->compared = (int64_t)p.groups.count;

@@ -2,6 +2,7 @@
 #include "coord/compare/look.h"
 #include "coord/image/acl.h"
 #include "proto/base/order.h"
+#include "proto/text/names.h"
 
 struct fact {
     struct slice subject; /* it begins a sentence */
@@ -93,7 +94,7 @@ static bool acls_read(struct look *l, enum compare_side side, struct map *facts)
 
 void acls_look(struct look *l)
 {
-    facts_look(l, acls_read, MAY_PASS, MAY_PASS);
+    facts_look(l, acls_read, MAY_PASS, l->order->rights_are_fresh ? IS_NOTE : MAY_PASS);
 }
 
 /* --- Quotas --- */
@@ -135,7 +136,7 @@ static bool quotas_read(struct look *l, enum compare_side side, struct map *fact
 
 void quotas_look(struct look *l)
 {
-    facts_look(l, quotas_read, MAY_PASS, MAY_PASS);
+    facts_look(l, quotas_read, MAY_PASS, l->order->rights_are_fresh ? IS_NOTE : MAY_PASS);
 }
 
 /* --- Users. No request tells whether two passwords are the same. --- */
@@ -146,6 +147,11 @@ static bool users_read(struct look *l, enum compare_side side, struct map *facts
     struct compare_question q = {side, COMPARE_ANY_BROKER, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0,
                                  &all};
     const struct describe_user_scram_credentials_response *out = look_ask(l, q, "SCRAM users");
+    if (out != NULL && out->error_code == ERR_CLUSTER_AUTHORIZATION_FAILED &&
+        names_have(scope_setting(l->scope, "without"), SLICE("acls"))) {
+        look_note(l, "Not compared, because they need the same right as ACLs: users.");
+        return false;
+    }
     if (out == NULL || !look_sees(l, side, out->error_code, "SCRAM users"))
         return false;
     FOR_EACH (u, out->results, out->results_count) {

@@ -167,6 +167,10 @@ void group_settings_look(struct look *l, struct map *groups)
     int16_t err;
     const struct list_config_resources_response *out = look_try(l, q, &err);
     err = out != NULL ? out->error_code : err;
+    if (err == ERR_NONE) { /* the others have none, and so need no right to read them */
+        map_deinit(groups);
+        *groups = (struct map){0};
+    }
     if (err == ERR_CLUSTER_AUTHORIZATION_FAILED)
         look_note(l, "The source does not list the groups that have settings. Only those of its "
                      "share groups were compared.");

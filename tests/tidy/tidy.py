@@ -42,7 +42,7 @@ ALSO = {"cli": {"broker/core/access/client_settings.h", "broker/core/access/sasl
                 "broker/core/access/users/scram_keys.h", "broker/core/access/acl/authorizer.h",
                 "broker/core/access/oauth/client_token.h",
                 *(f"broker/features/schema_client/{name}.h"
-                  for name in ("import", "pages", "records", "remote", "subjects")),
+                  for name in ("import", "records", "remote", "subjects")),
                 "broker/core/net/tls_revoked.h", "coord/image/acl.h", "coord/compare/compare.h"}}
 # Subfolders that may include only the listed sibling folders.
 ROOM_MAY_INCLUDE = {

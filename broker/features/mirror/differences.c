@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "broker/features/mirror/metadata/copy.h"
+#include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/schemas/follow.h"
 #include "broker/features/mirror/schemas/listing.h"
 #include "broker/features/schema_client/pages.h"
@@ -11,7 +12,7 @@
 #include "proto/base/clock.h"
 #include "proto/text/names.h"
 
-#define PATIENCE_MS 8000
+#define PATIENCE_MS 10000
 #define PAUSE_US    400000
 
 struct asker {
@@ -94,12 +95,23 @@ static void copies_freshen(struct mirror_task *task, const struct alter_mirror_r
     task->findings.count = said;
 }
 
+static void rest_freshen(struct mirror_task *task, struct compare_order *order)
+{
+    int32_t count;
+    size_t said = task->findings.count;
+    if (task_is_paused(task) || task_is_over(task))
+        return;
+    order->rights_are_fresh = acls_copy(task, &count) && quotas_copy(task, &count);
+    order->offsets_are_fresh = offsets_freshen(task);
+    task->findings.count = said;
+}
+
 /* The task must have asked its source before, so that it knows its user. */
 static struct mirror_finding *compare(struct mirror_task *task,
                                       const struct alter_mirror_request *in, int32_t *count)
 {
     copies_freshen(task, in);
-    struct asker asker = {task, clock_monotonic_ms(), NULL};
+    struct asker asker = {.task = task};
     struct compare_order order = {.mirror = task->name,
                                   .topics = in->topics,
                                   .topics_count = in->topics_count,
@@ -110,6 +122,8 @@ static struct mirror_finding *compare(struct mirror_task *task,
                                   .get = get,
                                   .pause = pause_once,
                                   .arg = &asker};
+    rest_freshen(task, &order);
+    asker.began_ms = clock_monotonic_ms();
     struct mirror_finding *all = compare_run(&order, &task->arena, count);
     sr_remote_free(asker.registry);
     return all;

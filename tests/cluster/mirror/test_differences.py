@@ -90,6 +90,21 @@ def test_the_sides_change_only_if_each_difference_is_accepted(sites, verb):
     assert "users:ann" not in str([site.status(verb) for site in sites])
 
 
+def test_what_was_set_here_is_listed_and_holds_nothing_up(make_cluster):
+    east, west = (Site(make_cluster(1, **moves.GUARDED)) for _ in range(2))
+    east.create("own")
+    east.send("own", range(10))
+    east.commit("own", "own", 5)
+    west.run("acl", "allow", "admin", "alter", "--cluster")
+    west.run("quota", "set", "producer_byte_rate=1000", "--for-user", "admin")
+    west.mirror("create", east, "own")
+    west.run("mirror", "verify", "own", "--accept", "acls,quotas")
+    west.commit("own", "own", 9)  # as a consumer that assigns its partitions itself
+    said = west.run("mirror", "verify", "own")
+    assert said.count("exists only here") == 2 and "own is further on here" in said
+    west.run("mirror", "promote", "own", "--yes")
+
+
 def test_a_lost_range_can_be_accepted_and_the_next_one_is_new(sites):
     east, west = sites
     east.create("lost")

@@ -104,6 +104,10 @@ def test_a_user_without_rights_on_the_cluster_can_mirror_its_topics(here, source
     here.give_login("tenant", "tenant", "password-of-tenant")
     said = here.mirror("check", "tenant", "--without", "acls,quotas")
     assert "does not name its SCRAM users: CLUSTER_AUTHORIZATION_FAILED" in said
+    here.mirror("create", "tenant", "--without", "acls,quotas")
+    here.mirror("verify", "tenant")
+    here.mirror("promote", "tenant", "--yes")
+    here.mirror("delete", "tenant", "--yes")
     source.set_password("tenant", None)
 
 

@@ -159,7 +159,7 @@ def test_a_tenant_moves_and_is_told_what_could_not_be_compared(here, kafka):
     until(lambda: "Topics: 1" in here.mirror("check", "tenant", "--without", "groups", status=None))
     try:
         here.mirror("create", "tenant", "--without", "groups,acls,quotas")
-        assert "Could not compare SCRAM users" in here.mirror("verify", "tenant", status=1)
+        assert "the same right as ACLs: users" in here.mirror("verify", "tenant")
         here.mirror("set", "tenant", "--without", "acls,quotas,users")
         here.mirror("verify", "tenant")
         here.mirror("promote", "tenant", "--yes")

@@ -68,7 +68,7 @@ bool group_settings_copy(struct mirror_task *task, const struct slice *groups, i
 }
 
 /* Kafka has this list since 4.1, and gives it to no tenant. The copied queues are known without. */
-static void listed_add(struct mirror_task *task, struct map *groups)
+static bool listed_add(struct mirror_task *task, struct map *groups)
 {
     int8_t type = RESOURCE_GROUP;
     struct question q = {SOURCE_ANY, .in = &(struct list_config_resources_request){&type, 1}};
@@ -76,6 +76,7 @@ static void listed_add(struct mirror_task *task, struct map *groups)
     const struct list_config_resources_response *out = q.out;
     for (int32_t i = 0; out != NULL && i < out->config_resources_count; i++)
         map_put(groups, out->config_resources[i].resource_name, task);
+    return out != NULL && out->error_code == ERR_NONE;
 }
 
 bool group_settings_copy_all(struct mirror_task *task)
@@ -84,13 +85,13 @@ bool group_settings_copy_all(struct mirror_task *task)
     int count;
     if (!task_copies(task, "groups") || !task_copies(task, "queues"))
         return true;
-    listed_add(task, &groups);
+    bool listed = listed_add(task, &groups);
     const struct image_resource *set = image_resources_of(task->img, RESOURCE_GROUP, &count);
     FOR_EACH (r, set, count)
         if (!slice_is_null(ledger_get(task, LEDGER_GROUP, r->name)))
             map_put(&groups, r->name, task);
     const struct image_share *rows = image_shares(task->img, &count);
-    FOR_EACH (row, rows, count)
+    FOR_EACH (row, rows, listed ? 0 : count)
         if ((row == rows || !slice_equal(row->group, row[-1].group)) &&
             !slice_is_null(ledger_get(task, LEDGER_QUEUE, row->group)))
             map_put(&groups, row->group, task);
