@@ -98,40 +98,53 @@ static int skips_read(struct cluster *c, struct slice rest, struct alter_mirror_
     return STATUS_DONE;
 }
 
-/* Prints what the action would give up, for --dry-run or before a question. With --yes, the
- * action's own answer says it. A broker that is too old for this refuses the action's name. */
-static int losses_print(struct cluster *c, const struct args *a, struct alter_mirror_request in)
+/* Prints what the action would give up, before anything changes. A broker that is too old for this
+ * refuses the action's name. */
+static int losses_print(struct cluster *c, const struct args *a, struct alter_mirror_request in,
+                        struct alter_mirror_response *told)
 {
-    struct alter_mirror_response out = {0};
     bool dry = arg(a, "dry-run") != NULL;
-    if (!dry && arg(a, "yes") != NULL)
-        return STATUS_DONE;
     in.action = arena_printf(&c->arena, SLICE_FMT "-dry-run", SLICE_ARG(in.action));
-    int status = mirror_alter(c, &in, &out);
+    int status = mirror_alter(c, &in, told);
+    struct slice why = told->error_message;
     if (status != STATUS_DONE)
-        return !dry && out.error_message.size > 0 &&
-                       memmem(out.error_message.data, out.error_message.size, in.action.data,
-                              in.action.size) != NULL
-                   ? STATUS_DONE
+        return !dry && why.size > 0 &&
+                       memmem(why.data, why.size, in.action.data, in.action.size) != NULL
+                   ? say(STATUS_DONE, "going on without a count of what is given up")
                    : status;
-    (void)findings_print(c, out.findings, out.findings_count);
+    (void)findings_print(c, told->findings, told->findings_count);
     if (dry && !c->json)
         puts("Nothing was changed.");
     fflush(stdout);
     return STATUS_DONE;
 }
 
+/* Leaves out the notes that losses_print() has shown. */
+static int news_print(const struct cluster *c, const struct alter_mirror_response *out,
+                      const struct alter_mirror_response *told)
+{
+    int status = STATUS_DONE;
+    FOR_EACH (it, out->findings, out->findings_count) {
+        bool is_new = true;
+        FOR_EACH (old, told->findings, told->findings_count)
+            is_new = is_new && !slice_equal(old->sentence, it->sentence);
+        if ((is_new || it->problem) && findings_print(c, it, 1) != STATUS_DONE)
+            status = STATUS_REFUSED;
+    }
+    return status;
+}
+
 int run_mirror_change(struct cluster *c, const struct args *a)
 {
     struct alter_mirror_request in = request_of(c, a);
-    struct alter_mirror_response out;
+    struct alter_mirror_response out, told = {0};
     int status = STATUS_DONE;
     bool cuts = arg(a, "cut") != NULL, dry = arg(a, "dry-run") != NULL;
     in.force = cuts || arg(a, "force") != NULL;
     if (arg(a, "from") != NULL)
         status = skips_read(c, slice_from_text(arg(a, "from")), &in);
-    if (status == STATUS_DONE && (cuts || dry))
-        status = losses_print(c, a, in);
+    if (status == STATUS_DONE && (cuts || dry || in.settings_count > 0))
+        status = losses_print(c, a, in, &told);
     if (status != STATUS_DONE || dry)
         return status;
     if (cuts)
@@ -140,7 +153,7 @@ int run_mirror_change(struct cluster *c, const struct args *a)
         status = confirm(a, "Delete mirror %s? Its topics stay.", a->words.items[0]);
     if (status == STATUS_DONE)
         status = mirror_alter(c, &in, &out);
-    return status == STATUS_DONE ? findings_print(c, out.findings, out.findings_count) : status;
+    return status == STATUS_DONE ? news_print(c, &out, &told) : status;
 }
 
 /* --- promote --- */
@@ -236,13 +249,13 @@ int run_mirror_promote(struct cluster *c, const struct args *a)
 /* --- Two sites --- */
 
 static int sides_change(struct cluster *c, const struct alter_mirror_request *in,
-                        const char *result)
+                        const struct alter_mirror_response *told, const char *result)
 {
     struct alter_mirror_response out;
     int status = mirror_alter(c, in, &out);
     if (status != STATUS_DONE)
         return status;
-    (void)findings_print(c, out.findings, out.findings_count); /* the sides have changed anyway */
+    (void)news_print(c, &out, told); /* the sides have changed anyway */
     if (!c->json)
         printf("Topics that %s now: %d.\n", result, out.topics_count);
     return STATUS_DONE;
@@ -251,23 +264,25 @@ static int sides_change(struct cluster *c, const struct alter_mirror_request *in
 int run_mirror_failover(struct cluster *c, const struct args *a)
 {
     struct alter_mirror_request in = request_of(c, a);
+    struct alter_mirror_response told = {0};
     if (arg(a, "consistent") != NULL)
         in.action = SLICE("failover-consistent");
     int64_t age_ms = 0;
     int status = arg_number(a, "max-age", 1, INT32_MAX, &age_ms);
     in.timeout_ms = (int32_t)age_ms;
     if (status == STATUS_DONE)
-        status = losses_print(c, a, in);
+        status = losses_print(c, a, in, &told);
     if (status != STATUS_DONE || arg(a, "dry-run") != NULL)
         return status;
     status = confirm(a, "Take writes here, and give up this and what mirror %s has not seen?",
                      a->words.items[0]);
-    return status == STATUS_DONE ? sides_change(c, &in, "take writes here") : status;
+    return status == STATUS_DONE ? sides_change(c, &in, &told, "take writes here") : status;
 }
 
 int run_mirror_turn(struct cluster *c, const struct args *a)
 {
     struct alter_mirror_request in = request_of(c, a);
+    struct alter_mirror_response told = {0};
     bool reverses = slice_equals_text(in.action, "reverse");
     int64_t limit_ms = PROMOTE_MS;
     settings_read_options(c, a, &in);
@@ -278,12 +293,12 @@ int run_mirror_turn(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE)
         status = accept_once(c, a, &in);
     if (status == STATUS_DONE)
-        status = losses_print(c, a, in);
+        status = losses_print(c, a, in, &told);
     if (status != STATUS_DONE || arg(a, "dry-run") != NULL)
         return status;
     status = confirm(a,
                      reverses ? "Stop taking writes here, and follow %s?"
                               : "Follow %s, and set aside the records that only this cluster has?",
                      arg(a, "source"));
-    return status == STATUS_DONE ? sides_change(c, &in, "follow the other cluster") : status;
+    return status == STATUS_DONE ? sides_change(c, &in, &told, "follow the other cluster") : status;
 }
