@@ -5,6 +5,7 @@
 #include "broker/core/coordinators/group_kind.h"
 #include "broker/core/requests/submissions.h"
 #include "broker/features/queues/state/state_topic.h"
+#include "coord/image/image_mirrors.h"
 #include "proto/base/logging.h"
 
 #define SUBMIT_MS         10000
@@ -246,6 +247,15 @@ static void change_submitted(struct request *req, void *arg, enum error_code err
     *c->message = value;
 }
 
+/* A mirror takes a queue for its copy, and would undo a reset, until the epoch changes. */
+static void copy_end(struct group_share *g, const struct image *img)
+{
+    int mirrors;
+    (void)image_mirrors(img, &mirrors);
+    if (mirrors > 0 && g->epoch < INT32_MAX)
+        g->epoch++;
+}
+
 static void change_run(void *state, const struct kind_event *e, void *arg)
 {
     thread_assert(&NET);
@@ -257,6 +267,7 @@ static void change_run(void *state, const struct kind_event *e, void *arg)
         reply.beat.message = SLICE("The group has members. Stop them first.");
     } else if (ch->c.reset != NULL) {
         put_encode(e, ch->c.reset, &command);
+        copy_end(state, e->img);
         e->fx->changed = true; /* the group may be new */
     } else {
         ch->c.forget->slot = e->to.slot;

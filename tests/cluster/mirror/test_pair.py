@@ -252,3 +252,19 @@ def test_a_failover_of_one_topic_lets_its_groups_in_while_the_source_is_silent(s
     finally:
         east.cluster.resume(1)
     assert west.states("east")["stays"] == "following"
+
+
+def test_a_queue_that_is_reset_after_the_promotion_stays_so(sites):
+    east, west = sites
+    east.run("config", "set", "group", "workers", "share.auto.offset.reset=earliest")
+    assert east.work("workers", "orders", 2) == ["0", "1"]
+    west.mirror("create")
+    west.mirror("promote", "--yes")
+    until(lambda: west.queue_starts("workers") == [2], 60)
+    west.mirror("pause")
+    west.run("queue", "reset", "workers", "--to", "beginning", "--yes")
+    west.mirror("resume")
+    for group in "one", "two":  # a whole round
+        east.commit(group, "orders", 1)
+        until(lambda group=group: west.committed(group, "orders").offset == 1, 60)
+    assert west.work("workers", "orders", 1) == ["0"]

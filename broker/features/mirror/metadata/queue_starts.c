@@ -19,7 +19,7 @@
 
 static const char NOT_YET[] = "its last offsets are not here yet";
 
-/* A share group in this cluster. Each member that comes or goes raises its epoch. */
+/* A share group in this cluster. A reset, and each member that comes or goes, raises its epoch. */
 struct local {
     bool exists, has_members, is_copy;
     char epoch[12];
