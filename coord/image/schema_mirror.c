@@ -2,7 +2,11 @@
 #include "coord/image/schema_mirror.h"
 
 #include "coord/image/image_schemas.h"
+#include "proto/base/map.h"
 #include "proto/base/vec.h"
+
+#define LEAP_MIN 500000
+#define LEAP_MAX 940000 /* a restore leaps further */
 
 struct slice schemas_state_name(enum schemas_state state)
 {
@@ -51,4 +55,9 @@ int64_t schemas_highest_id(const struct image *img)
          (s = schemas_subjects(img, SLICE(":."), s)) != NULL;)
         highest = MAX(highest, s->last_id);
     return highest;
+}
+
+int32_t schemas_leap(const struct image *img)
+{
+    return LEAP_MIN + (int32_t)(hash_bytes(img->cluster_id) % (LEAP_MAX - LEAP_MIN));
 }

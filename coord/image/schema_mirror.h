@@ -15,8 +15,6 @@
 #define MIRROR_REGISTRY "registry" /* URLs; absent: that of a source that is Millrace */
 #define MIRROR_SCHEMAS  "schemas"  /* the name of its state */
 
-#define SCHEMA_IDS_LEAP 500000 /* at least; a restore leaps further */
-
 /* What a mirror has set aside of the subject S is in "__stray.S". A version's number is its id. */
 #define STRAY_PREFIX "__stray."
 
@@ -40,3 +38,5 @@ const struct image_resource *schemas_holder(const struct image *img);
 bool subject_is_stray(struct slice subject);
 /* No context has ever had a higher id, and none lies above it because of a leap. */
 int64_t schemas_highest_id(const struct image *img);
+/* How many ids a leap skips. It depends on the cluster, because two copies may both take over. */
+int32_t schemas_leap(const struct image *img);

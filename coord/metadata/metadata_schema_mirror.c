@@ -3,10 +3,6 @@
 #include "coord/image/schema_mirror.h"
 #include "coord/metadata/metadata_internal.h"
 
-/* Two copies of one source may both take over. So the leap depends on the cluster. */
-#define LANES    45
-#define LANE_IDS 10000
-
 static void floor_set(struct apply *a, int64_t id)
 {
     struct image_config floor = {SLICE(SCHEMA_IDS_FLOOR),
@@ -40,8 +36,7 @@ static void state_set(struct apply *a, struct slice name, enum schemas_state sta
     apply_changed(a,
                   (struct change){.kind = CHANGE_RESOURCE, .number = RESOURCE_MIRROR, .key = name});
     if (leaps)
-        floor_set(a, schemas_highest_id(a->m->img) + SCHEMA_IDS_LEAP +
-                         (int64_t)(hash_bytes(a->m->img->cluster_id) % LANES) * LANE_IDS);
+        floor_set(a, schemas_highest_id(a->m->img) + schemas_leap(a->m->img));
 }
 
 enum error_code apply_follow_schemas(struct apply *a, const struct follow_schemas *c)

@@ -485,7 +485,7 @@ static bool fail_over(struct action *a, bool consistent)
     if (!topics_keep(a, ~(MIRROR_BIT(MIRROR_PROMOTED) | MIRROR_BIT(MIRROR_SEALED)),
                      MIRROR_PROMOTED))
         return false;
-    if (!a->dry && !schemas_before_failover(a->task))
+    if (a->count == 0 && !schemas_before_failover(a->task, a->topics, 0, a->dry))
         return false;
     if (a->count > 0 && !sites_failover(a->task, a->topics, a->count, how))
         return false;

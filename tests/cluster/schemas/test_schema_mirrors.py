@@ -223,3 +223,46 @@ def test_by_a_url_only_a_version_that_was_seen_deleted_loses_its_id(sites):
     assert [west.r.call("GET", f"/schemas/ids/{n}")[0] for n in ids] == [404] + [200] * 19
     west.mirror("set", "--without", "schemas")
     assert west.r.register("mine", avro("Mine")) > 500_000
+
+
+def test_a_refused_version_does_not_hold_the_failover_point_back(make_cluster):
+    east = Site(with_registry(make_cluster, 1))
+    west = Site(with_registry(make_cluster, 1, schema_registry_max_bytes=0))
+    west.other = east
+    east.create("orders")
+    east.r.register("orders-value", avro())
+    west.mirror("create", "--consistent")
+    west.await_sentence("other", "[schemas:orders-value:1]")
+    east.commit("later", "orders", 0)
+    until(lambda: b"later".hex().upper() in west.run(
+        "cluster", "sql", "SELECT hex(value) FROM mirror_points"), 60, "a newer point")
+
+
+def test_ids_leap_only_with_the_failover_of_the_last_topic(make_cluster):
+    west = Site(with_registry(make_cluster, 1))
+    west.other = moves.Side(make_cluster(1))
+    for topic in "ab":
+        west.other.create(topic)
+    west.mirror("create")
+    west.mirror("failover", "--consistent", "--yes", status=1)
+    west.mirror("failover", "a", "--yes")
+    assert west.r.register("a", avro("A")) == 1
+    for _ in range(2):
+        west.mirror("failover", "--yes")
+    assert 500_000 < west.r.register("b", avro("B")) < 1_000_000
+
+
+def test_commands_say_first_what_is_given_up(sites):
+    east, west = sites
+    east.create("later")
+    west.mirror("create", "--registry", east.r.url)
+    west.await_equal()
+    producer = east.transactional("open")
+    moves.begin(producer, "orders", "a")
+    said = east.mirror("reverse", "--yes", "--timeout", 300, status=1)
+    assert "In all, 0 offsets" in said and "--registry does not pass on" in said
+    east.cluster.kill(1)
+    assert west.mirror("failover", "later", "--yes").count("--without schemas") == 1
+    west.refuses()
+    west.mirror("set", "--without", "schemas")
+    assert west.r.register("mine", avro("Mine")) > 500_000

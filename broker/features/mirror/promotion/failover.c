@@ -4,6 +4,7 @@
 #include "broker/features/mirror/promotion/failover_points.h"
 #include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/promotion/sites.h"
+#include "broker/features/mirror/schemas/follow.h"
 #include "proto/base/logging.h"
 
 #define POINT_AGE_MS_MAX 60000
@@ -127,6 +128,8 @@ bool sites_failover(struct mirror_task *task, const struct image_topic **topics,
                             "%lld copied offsets would be set aside. Fail over without "
                             "--consistent, or allow that with --max-age.",
                             (long long)age_ms, (long long)p.losses.removed);
+    if (!schemas_before_failover(task, topics, count, how.dry))
+        return false;
     if (how.dry)
         return true;
     LOG_WARN("failing over", "mirror=" SLICE_FMT " topics=%d consistent=%d", SLICE_ARG(task->name),

@@ -257,6 +257,11 @@ static bool options_take(struct turning *t)
         else
             r->configs[r->configs_count++] = (struct image_config){name, value};
     }
+    if (former_setting(t, MIRROR_REGISTRY).size > 0)
+        task_note(task,
+                  "--registry does not pass on. What is registered at " SLICE_FMT
+                  " is no longer copied to the other cluster.",
+                  SLICE_ARG(former_setting(t, MIRROR_REGISTRY)));
     qsort(r->configs, (size_t)r->configs_count, sizeof(*r->configs), settings_by_name);
     return task_suppose(task, r);
 }

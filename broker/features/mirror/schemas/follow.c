@@ -116,7 +116,7 @@ bool schemas_catch_up(struct mirror_task *task)
     return round_if_any(task, ROUND_COPY);
 }
 
-static bool copy_if_changed(struct mirror_task *task)
+static bool copy_if_changed(struct mirror_task *task, enum round_aim aim)
 {
     size_t said = task->findings.count;
     int64_t stamp = stamp_ask(task), now_ms = clock_monotonic_ms();
@@ -126,7 +126,7 @@ static bool copy_if_changed(struct mirror_task *task)
     if (state_of(task) == SCHEMAS_FOLLOWING && stamp == task->schemas_stamp &&
         now_ms < task->schemas_due_ms)
         return true;
-    bool whole = schemas_round(task, ROUND_COPY);
+    bool whole = schemas_round(task, aim);
     task->schemas_stamp = stamp;
     task->schemas_due_ms = whole ? now_ms + STAMP_MS_MAX : 0;
     return whole;
@@ -134,7 +134,8 @@ static bool copy_if_changed(struct mirror_task *task)
 
 bool schemas_keep_up(struct mirror_task *task)
 {
-    return !schemas_are_copied(state_of(task)) || has_url(task->mirror) || copy_if_changed(task);
+    return !schemas_are_copied(state_of(task)) || has_url(task->mirror) ||
+           copy_if_changed(task, ROUND_POINT);
 }
 
 int64_t schemas_follow(struct mirror_task *task)
@@ -153,7 +154,8 @@ int64_t schemas_follow(struct mirror_task *task)
     } else if (has_url(task->mirror)) {
         (void)schemas_round(task, ROUND_COPY);
         return IDLE_MS + MIN((clock_monotonic_ms() - began_ms) * HTTP_PAUSES, HTTP_MS_MAX);
-    } else if (copy_if_changed(task) && task_refresh(task) && state_of(task) != SCHEMAS_NONE) {
+    } else if (copy_if_changed(task, ROUND_COPY) && task_refresh(task) &&
+               state_of(task) != SCHEMAS_NONE) {
         return STAMP_MS;
     }
     return IDLE_MS;
@@ -174,11 +176,25 @@ bool schemas_release(struct mirror_task *task)
     return false;
 }
 
-bool schemas_before_failover(struct mirror_task *task)
+bool schemas_before_failover(struct mirror_task *task, const struct image_topic **topics,
+                             int32_t count, bool dry)
 {
-    if (task->exists && is_wanted(task) && state_of(task) == SCHEMAS_NONE && !task_is_over(task) &&
+    int32_t left;
+    if (!task->exists || !is_wanted(task))
+        return true;
+    (void)task_topics(
+        task, MIRROR_ALL_STATES & ~(MIRROR_BIT(MIRROR_PROMOTED) | MIRROR_BIT(MIRROR_STOPPED)),
+        &left);
+    FOR_EACH (topic, topics, count)
+        left -= topic_mirror_state(*topic) != MIRROR_STOPPED;
+    if (left > 0 && schemas_are_copied(state_of(task)))
+        task_note(task,
+                  "The registry here takes no new schemas while other topics follow. If the source "
+                  "is lost, fail them over, too, or give the mirror --without schemas.");
+    if (!dry && left == 0 && state_of(task) == SCHEMAS_NONE && !task_is_over(task) &&
         level_of(task->img) >= LEVEL_SCHEMA_MIRRORS)
-        task_submit(task, COMMAND(skip_schema_ids, &(struct skip_schema_ids){SCHEMA_IDS_LEAP}),
+        task_submit(task,
+                    COMMAND(skip_schema_ids, &(struct skip_schema_ids){schemas_leap(task->img)}),
                     "skip schema ids for mirror", task->name);
     return task_wait(task);
 }

@@ -18,13 +18,16 @@ bool schemas_after_set(struct mirror_task *task);
 int64_t schemas_follow(struct mirror_task *task);
 /* Copies all that the source had before this call. */
 bool schemas_catch_up(struct mirror_task *task);
-/* The same for the built-in registry of a source. It is cheap if nothing has changed. */
+/* The same for the built-in registry of a source. It is cheap if nothing has changed. What cannot
+ * be copied is no problem here: it must not hold the failover point of all topics back. */
 bool schemas_keep_up(struct mirror_task *task);
 
 /* Clients may register here from now on. The promotion of the last topic does that by itself. */
 bool schemas_release(struct mirror_task *task);
-/* Before a failover: the source may have given out ids, though the registry never followed. */
-bool schemas_before_failover(struct mirror_task *task);
+/* Before these topics fail over. If they are the last ones, ids leap even if the registry never
+ * followed, because the source may have given out some. */
+bool schemas_before_failover(struct mirror_task *task, const struct image_topic **topics,
+                             int32_t count, bool dry);
 /* The source was restored. Says what is set aside. */
 bool schemas_rejoin(struct mirror_task *task, bool dry);
 /* Topics went back. The registry follows again once the source has all its schemas. */

@@ -23,6 +23,7 @@ struct round {
     struct map revisions; /* of the subjects that this round has changed */
     bool overtaken;       /* either side has changed meanwhile */
     bool refused;         /* a version was not copied */
+    bool stuck;           /* it has failed, and so would the next one */
 };
 
 bool schemas_set_state(struct mirror_task *task, enum schemas_state state)
@@ -52,6 +53,7 @@ static bool commit(struct round *r, struct buffer *command)
     r->now = quorum_image(r->task->parts->quorum);
     if (err == SCHEMAS_CHANGED)
         return overtaken(r);
+    r->stuck = err == ERR_POLICY_VIOLATION;
     return (err == ERR_NONE && !r->task->canceled) ||
            task_problem(r->task, "Could not copy the schemas: %s.",
                         err != ERR_NONE ? pending.reason : "the mirror stops");
@@ -196,8 +198,10 @@ static bool steps_take(struct round *r)
     }
     /* Until the joining began, clients could add versions that the plan does not know. */
     bool knew_all = schemas_holder(r->before) != NULL;
-    return (!knew_all || state_change(r, SCHEMAS_FOLLOWING)) &&
-           !(r->refused && r->listing.is_exact);
+    if (knew_all && !state_change(r, SCHEMAS_FOLLOWING))
+        return false;
+    r->stuck = r->refused && r->listing.is_exact;
+    return !r->stuck;
 }
 
 /* --- Whether it may follow --- */
@@ -218,7 +222,8 @@ static bool clashes_find(struct round *r)
         struct registry_import made = import_of(r, *v);
         buffer_deinit(&made.command);
         (*v)->clashes = made.id_is_taken;
-        if (made.id_is_taken && !(r->listing.is_exact && r->state == SCHEMAS_FOLLOWING))
+        r->stuck = made.id_is_taken && !(r->listing.is_exact && r->state == SCHEMAS_FOLLOWING);
+        if (r->stuck)
             return task_problem(
                 r->task,
                 "No schema is copied, because id %d is version %d of subject " SLICE_FMT
@@ -285,7 +290,7 @@ bool schemas_round(struct mirror_task *task, enum round_aim aim)
         if (aim >= ROUND_JOIN && !task_refresh(task))
             break;
         enum schemas_state state = schemas_state_of(task->mirror);
-        if (aim == ROUND_COPY && !schemas_are_copied(state) &&
+        if (aim >= ROUND_COPY && !schemas_are_copied(state) &&
             (state != SCHEMAS_NONE || !task_copies(task, "schemas") || task_is_over(task)))
             return true;
         struct round r = {task, task->img, image_ref(task->img), .state = state};
@@ -295,6 +300,10 @@ bool schemas_round(struct mirror_task *task, enum round_aim aim)
         schema_plan_deinit(&r.plan);
         listing_deinit(&r.listing);
         map_deinit(&r.revisions);
+        if (r.stuck && aim == ROUND_POINT) {
+            task->findings.count = said; /* schemas_follow() reports it */
+            return true;
+        }
         if (!r.overtaken)
             return done;
     }

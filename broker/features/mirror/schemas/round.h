@@ -9,6 +9,7 @@ enum round_aim {
     ROUND_LOSSES, /* says what it would give up for that */
     ROUND_JOIN,   /* lets it follow, and copies nothing yet */
     ROUND_COPY,
+    ROUND_POINT, /* copies, too, but fails only if another round may get further */
 };
 
 /* Returns false after a problem. Versions of another vendor's registry that are refused here are
