@@ -6,7 +6,6 @@
 #include <stdlib.h>
 
 #include "proto/base/base64.h"
-#include "proto/base/json_check.h"
 #include "proto/base/utf8.h"
 
 #define DEPTH_MAX 32

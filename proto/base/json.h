@@ -16,7 +16,6 @@ void json_key_slice(struct buffer *b, struct slice key);
 /* A value that is JSON text already. */
 void json_raw(struct buffer *b, struct slice value);
 void json_number(struct buffer *b, int64_t value);
-void json_unsigned(struct buffer *b, uint64_t value);
 /* As few digits as give the same number again: 0.1, 2.0, 1e+30. What JSON has no number for becomes
  * the string "NaN", "Infinity" or "-Infinity". */
 void json_double(struct buffer *b, double value);
@@ -47,6 +46,8 @@ struct json *json_read_until(struct arena *arena, struct slice text, size_t *sto
 /* The same with another limit for the depth. It also refuses numbers such as +1, 01 and 1., and
  * strings that are no UTF-8. */
 struct json *json_read_strict(struct arena *arena, struct slice text, int depth_max, size_t *stop);
+/* Whether json_read_strict() would take the text. Only a string with escapes needs memory. */
+bool json_is_valid(struct slice text, int depth_max, size_t *stop);
 /* Writes a value without blanks. Numbers stay as they were read. `sorted`: keys by their bytes. */
 void json_write(struct buffer *b, const struct json *value, bool sorted);
 /* The number of values in a list or a map. */

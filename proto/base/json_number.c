@@ -22,11 +22,6 @@ void json_number(struct buffer *b, int64_t value)
     write_whole(b, value < 0, value < 0 ? -(uint64_t)value : (uint64_t)value);
 }
 
-void json_unsigned(struct buffer *b, uint64_t value)
-{
-    write_whole(b, false, value);
-}
-
 /* Steele and White's method: it writes digits until no other number with `bits` bits is as near.
  * The unit is a quarter of the last bit, as the neighbour below a power of two is half as far
  * away. */

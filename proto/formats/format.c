@@ -4,7 +4,6 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "proto/base/json_check.h"
 #include "proto/base/map.h"
 
 static void merge_repeated_keys(struct json *value)

@@ -1,5 +1,4 @@
 /* Builds the types of a schema from its JSON, whose depth bounds the recursion. */
-#include "proto/base/json_check.h"
 #include "proto/base/map.h"
 #include "proto/base/vec.h"
 #include "proto/formats/avro/avro.h"
