@@ -6,21 +6,14 @@ import json
 import pathlib
 import shutil
 import struct
-import sys
 
+import avro_jars
 import fastavro
 import pytest
 from avro_random import Schemas, changed, parts_of
 from driver import Driver, Refused
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(HERE.parent / "schema"))
-import kafka_jar
-
-JACKSON = "com.fasterxml.jackson.core"
-JARS = [("org.apache.avro", "avro", "1.12.1"), (JACKSON, "jackson-core", "2.20.0"),
-        (JACKSON, "jackson-databind", "2.20.0"), (JACKSON, "jackson-annotations", "2.20"),
-        ("org.slf4j", "slf4j-api", kafka_jar.SLF4J)]
 
 
 @pytest.fixture(scope="module")
@@ -28,7 +21,7 @@ def java():
     if shutil.which("java") is None:
         pytest.skip("there is no java")
     try:
-        jars = ":".join(str(kafka_jar.jar(*jar)) for jar in JARS)
+        jars = avro_jars.class_path()
     except SystemExit:
         pytest.skip("Maven could not fetch Apache Avro")
     with Driver("java", "-XX:TieredStopAtLevel=1", "-cp", jars, HERE / "AvroOracle.java") as oracle:
