@@ -81,7 +81,7 @@ static void a_command_tells_its_level(void **state)
     struct buffer bytes = {0};
     command_encode_fence_broker(&bytes, &(struct broker_change){1, 2});
     assert_int_equal(command_level(buffer_slice(&bytes)), LEVEL_FIRST);
-    assert_int_equal(command_level(SLICE("\x7f")), INT_MAX);
+    assert_int_equal(command_level(SLICE("\x7d")), INT_MAX);
     assert_int_equal(command_level(SLICE("")), INT_MAX);
     buffer_deinit(&bytes);
 }
