@@ -30,7 +30,8 @@ FOLDERS = ("cluster", "txn", "power")
 IN_CI = {"asan": ("cluster/abuse", "cluster/compaction", "cluster/recovery",
                   "cluster/following", "cluster/log_dirs", "cluster/retention",
                   "cluster/replaced", "cluster/scrub", "cluster/tiers", "cluster/chain",
-                  "cluster/succession", "cluster/letters", "power/power"),
+                  "cluster/succession", "cluster/letters", "cluster/registry",
+                  "cluster/validation", "power/power"),
          "tsan": ("cluster/kill", "cluster/shutdown", "cluster/abuse", "cluster/log_dirs",
                   "cluster/retention", "cluster/chain", "cluster/succession", "cluster/tiers",
                   "cluster/holding", "power/power")}
