@@ -15,6 +15,7 @@
 #include "broker/core/config/node_settings.h"
 #include "coord/metadata/voters.h"
 #include "coord/quorum/addresses.h"
+#include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/text/address.h"
 
@@ -274,7 +275,11 @@ static int quorum_begin(struct node *n, const struct quorum_callbacks *callbacks
 
 static int quorum_take_over(struct node *n, const struct quorum_options *options)
 {
-    return quorum_restore(options, n->restore_from);
+    int err = quorum_restore(options, n->restore_from);
+    /* Only their second tells two restores of one backup apart, so each one uses its second up. */
+    if (err == 0)
+        usleep((useconds_t)(1000 - clock_wall_ms() % 1000) * 1000);
+    return err;
 }
 
 int node_restore(struct node *n, const char *file)
