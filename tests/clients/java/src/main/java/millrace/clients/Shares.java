@@ -129,23 +129,27 @@ final class Shares {
         String topic = newTopic(1), group = group("share.record.lock.duration.ms", "2000");
         Object[] single = {"share.acknowledgement.mode", "explicit", "max.poll.records", 1,
             "share.acquire.mode", "record_limit"};
-        produceTo(topic, 1, 2);
+        produceTo(topic, 1, 1);
         try (ShareConsumer<String, String> slow = member(group, topic, single)) {
             List<String> got = work(slow, 1, (m, rec) -> m.acknowledge(rec, RENEW));
             check(got.equals(List.of("0-0/1")), "got " + got);
             check(slow.acquisitionLockTimeoutMs().equals(Optional.of(2000)), "the lock's time");
+            produceTo(topic, 1, 1);
+            int deliveries = 0; // may skip one: the client of `slow` can fetch ahead
             try (ShareConsumer<String, String> stuck = member(group, topic, single);
                  ShareConsumer<String, String> other = member(group, topic, single)) {
                 for (ShareConsumer<String, String> member : List.of(stuck, other)) {
-                    List<String> taken = new ArrayList<>();
+                    List<ConsumerRecord<String, String>> taken = new ArrayList<>();
                     await("the second record", () -> {
                         slow.poll(POLL).forEach(rec -> slow.acknowledge(rec, RENEW));
                         commit(slow);
-                        member.poll(POLL).forEach(
-                            rec -> taken.add(rec.value() + "/" + rec.deliveryCount().get()));
+                        member.poll(POLL).forEach(taken::add);
                         return !taken.isEmpty();
                     });
-                    check(taken.equals(List.of(member == stuck ? "0-1/1" : "0-1/2")), "" + taken);
+                    int count = taken.get(0).deliveryCount().get();
+                    check(taken.size() == 1 && taken.get(0).offset() == 1 && count > deliveries,
+                        "" + taken);
+                    deliveries = count;
                 }
             }
         }
