@@ -63,7 +63,7 @@ def system_calls(rig: Rig) -> Count:
                 if " attached" not in (line := strace.stderr.readline()):
                     raise Untraceable(line.strip())
             with file.open() as trace:
-                for partition in range(TRIES):
+                for partition in [*range(TRIES)] * 4:  # threads that collide add calls
                     rig.clock.run_for(MS)
                     trace.read()
                     syncs = sum(disk.syncs for disk in rig.disks)
