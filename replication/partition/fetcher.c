@@ -32,6 +32,7 @@ struct followed {
 
 struct fetcher {
     int64_t backoff_ms;
+    int32_t partition_max_bytes;
     struct map partitions; /* struct fetcher_key -> struct followed */
     struct list changed;
     struct map left;   /* the keys of partitions that have left, and are still in the session */
@@ -47,10 +48,10 @@ struct fetcher {
     bool streams;
 };
 
-struct fetcher *fetcher_new(int64_t backoff_ms)
+struct fetcher *fetcher_new(int64_t backoff_ms, int32_t partition_max_bytes)
 {
-    struct fetcher *f = mem_zalloc(sizeof(*f));
-    f->backoff_ms = backoff_ms;
+    struct fetcher *f = mem_alloc(sizeof(*f));
+    *f = (struct fetcher){.backoff_ms = backoff_ms, .partition_max_bytes = partition_max_bytes};
     list_init(&f->changed);
     return f;
 }
@@ -141,17 +142,29 @@ struct building {
     int64_t now_ms;
     fetcher_position_of *position_of;
     void *arg;
-    struct list left_out; /* the leader may have to forget them */
-    bool stops;           /* one of them streams, and would fill the window */
+    struct fetch_partition *unused;
 };
 
+/* The order decides which partition is served first, so only neighbours share a topic entry. */
 static void ask(struct building *b, struct followed *p, const struct fetcher_position *at,
                 enum stream_wish wish)
 {
+    struct fetch_request *r = &b->out->fetch;
+    if (r->topics_count == 0 ||
+        !uuid_equal(r->topics[r->topics_count - 1].topic_id, p->key.topic_id))
+        r->topics[r->topics_count++] =
+            (struct fetch_topic){.topic_id = p->key.topic_id, .partitions = b->unused};
+    r->topics[r->topics_count - 1].partitions_count++;
+    struct fetch_partition *part = b->unused++;
+    bool blind = MUTANT(MUTANT_STREAM_OF_ANY_LEADER) && b->f->streams && wish != STREAM_GOES_ON;
     p->at = *at;
-    b->out->asks[b->out->asks_count++] = (struct fetcher_ask){p->key, p->at, wish};
-    if (MUTANT(MUTANT_STREAM_OF_ANY_LEADER) && b->f->streams && wish != STREAM_GOES_ON)
-        b->out->asks[b->out->asks_count - 1].at.last_fetched_epoch = -1;
+    part->partition = p->key.index;
+    part->current_leader_epoch = at->leader_epoch;
+    part->fetch_offset = at->fetch_offset;
+    part->last_fetched_epoch = blind ? -1 : at->last_fetched_epoch;
+    part->log_start_offset = at->log_start_offset;
+    part->partition_max_bytes = b->f->partition_max_bytes;
+    part->stream_wish = (int8_t)wish;
 }
 
 static void begin(struct building *b, struct followed *p, const struct fetcher_position *at)
@@ -176,83 +189,53 @@ static bool goes_on(const struct followed *p, const struct fetcher_position *at)
            at->end_offset == p->next_offset && at->fetch_offset >= p->at.fetch_offset;
 }
 
-static void leave_out(struct building *b, struct followed *p)
-{
-    list_push_back(&b->left_out, &p->link);
-    b->stops = b->stops || (p->in_session && p->streams);
-}
-
-/* Tells the position of one partition, or leaves it out of this request. */
-static void look(struct building *b, struct followed *p)
+/* Tells the position of one partition if it is new. Returns false if the partition has to wait. */
+static bool look(struct building *b, struct followed *p)
 {
     struct fetcher_position at = {0};
-    list_remove(&p->link);
-    if (p->flushing || p->resume_ms > b->now_ms) {
-        leave_out(b, p);
-        return;
-    }
+    if (p->flushing || p->resume_ms > b->now_ms)
+        return false;
     bool known = b->position_of(b->arg, &p->key, &at);
-    bool continues = known && goes_on(p, &at);
+    bool continues = known && goes_on(p, &at), moved = !position_equal(&p->at, &at);
     p->unready = !continues && (!known || at.end_offset > at.fetch_offset);
-    if (p->unready) {
+    if (p->unready)
         p->resume_ms = b->now_ms + b->f->backoff_ms;
-        leave_out(b, p);
-    } else if (continues) {
-        if (!position_equal(&p->at, &at))
-            ask(b, p, &at, STREAM_GOES_ON);
-    } else if (!is_asked(p) || p->ahead || !position_equal(&p->at, &at)) {
+    else if (continues && moved)
+        ask(b, p, &at, STREAM_GOES_ON);
+    else if (!continues && (!is_asked(p) || p->ahead || moved))
         begin(b, p, &at);
-    }
+    return !p->unready;
 }
 
-/* Without a session, every request names all partitions. */
-static void look_at_all(struct building *b)
+/* Takes the partitions that wait or have left out of the session. */
+static void forget(struct fetcher *f, struct arena *arena, struct fetch_request *r)
 {
-    MAP_FOR_EACH (entry, &b->f->partitions) {
-        struct followed *p = entry->value;
+    LIST_FOR_EACH (p, &f->changed, struct followed, link) {
+        if (p->in_session)
+            map_put(&f->left, MAP_KEY(p->key), f);
         p->in_session = false;
-        look(b, p);
+        p->asked_in = NOT_ASKED;
+    }
+    r->forgotten_topics_data = fetch_forgotten_topic_array(arena, (int32_t)f->left.count);
+    MAP_FOR_EACH (entry, &f->left) {
+        struct fetcher_key *key = arena_need(arena, sizeof(*key));
+        memcpy(key, entry->key.data, sizeof(*key));
+        r->forgotten_topics_data[r->forgotten_topics_data_count++] = (struct fetch_forgotten_topic){
+            .topic_id = key->topic_id, .partitions = &key->index, .partitions_count = 1};
     }
 }
 
-static void look_at_changed(struct building *b)
+/* Returns how many partitions the next request looks at. Without a session, it names all. */
+static int32_t candidates_gather(struct fetcher *f)
 {
-    struct list todo;
-    list_init(&todo);
-    list_splice(&todo, &b->f->changed);
-    while (!list_is_empty(&todo))
-        look(b, CONTAINER_OF(todo.next, struct followed, link));
-}
-
-/* Puts the partitions that were left out back into `changed`. With `told`, the leader is told to
- * forget them. Otherwise they stay in the session, because they will be asked for soon. */
-static void left_out_keep(struct building *b, bool told)
-{
-    LIST_FOR_EACH (p, &b->left_out, struct followed, link) {
-        if (told && p->in_session) {
-            b->out->forgotten[b->out->forgotten_count++] = p->key;
-            p->in_session = false;
-            p->asked_in = NOT_ASKED;
-        }
-        list_remove(&p->link);
-        list_push_back(&b->f->changed, &p->link);
-    }
-}
-
-static void left_forget(struct fetcher *f, bool session, struct fetcher_request *out)
-{
-    MAP_FOR_EACH (entry, &f->left)
-        if (session)
-            memcpy(&out->forgotten[out->forgotten_count++], entry->key.data, entry->key.size);
-    map_deinit(&f->left);
-}
-
-/* The number of partitions that the next request looks at. */
-static size_t candidates_count(const struct fetcher *f)
-{
-    size_t count = 0;
+    int32_t count = 0;
     if (f->session_id == 0)
-        return f->partitions.count;
+        MAP_FOR_EACH (entry, &f->partitions) {
+            struct followed *p = entry->value;
+            p->in_session = false;
+            list_remove(&p->link);
+            changed(f, p);
+        }
     LIST_FOR_EACH (p, &f->changed, struct followed, link)
         count++;
     return count;
@@ -271,36 +254,37 @@ static bool any_fetchable(const struct fetcher *f, int64_t now_ms)
 bool fetcher_next(struct fetcher *f, int64_t now_ms, fetcher_position_of *position_of, void *arg,
                   struct arena *arena, struct fetcher_request *out)
 {
-    *out = (struct fetcher_request){.number = f->last_number + 1};
     bool limited = !f->streams || f->refused;
     if ((limited && f->out >= REQUESTS_OUT_MAX) || f->opening || now_ms < f->resume_ms ||
         f->partitions.count == 0)
         return false;
     if (f->out > 0 && list_is_empty(&f->changed))
         return false;
-    size_t count = candidates_count(f);
-    out->asks = arena_need(arena, count * sizeof(*out->asks));
-    out->forgotten = arena_need(arena, (count + f->left.count) * sizeof(*out->forgotten));
-    struct building b = {f, out, now_ms, position_of, arg, {0}, false};
+    int32_t count = candidates_gather(f);
     bool session = f->session_id != 0;
-    out->streams = session && f->streams;
-    list_init(&b.left_out);
-    if (session)
-        look_at_changed(&b);
-    else
-        look_at_all(&b);
+    *out = (struct fetcher_request){.number = f->last_number + 1, .streams = session && f->streams};
+    fetch_request_init(&out->fetch);
+    out->fetch.topics = fetch_topic_array(arena, count);
+    struct building b = {f, out, now_ms, position_of, arg, fetch_partition_array(arena, count)};
+    bool stops = out->streams && f->left.count > 0; /* a stream, which would fill the window */
+    LIST_FOR_EACH (p, &f->changed, struct followed, link) {
+        if (look(&b, p))
+            list_remove(&p->link);
+        else
+            stops = stops || (p->in_session && p->streams);
+    }
     /* While one request waits at the leader, a second one is only sent if it has news. */
-    bool stops = b.stops || (out->streams && f->left.count > 0);
-    bool send = out->asks_count > 0 || ((f->out == 0 || stops) && any_fetchable(f, now_ms));
-    left_out_keep(&b, send && session);
-    if (!send)
+    if (out->fetch.topics_count == 0 && !((f->out == 0 || stops) && any_fetchable(f, now_ms)))
         return false;
-    left_forget(f, session, out);
-    out->session_id = f->session_id;
-    out->session_epoch = session ? f->session_epoch : f->refused ? EPOCH_NONE : EPOCH_OPENS;
+    if (session)
+        forget(f, arena, &out->fetch);
+    map_deinit(&f->left);
+    out->fetch.min_bytes = 1;
+    out->fetch.session_id = f->session_id;
+    out->fetch.session_epoch = session ? f->session_epoch : f->refused ? EPOCH_NONE : EPOCH_OPENS;
     /* The answer to the first request brings the session, so it must not wait. */
     out->wait = session || f->refused;
-    f->opening = out->session_epoch == EPOCH_OPENS;
+    f->opening = !out->wait;
     if (session)
         f->session_epoch = f->session_epoch == INT32_MAX ? 1 : f->session_epoch + 1;
     f->last_number++;
@@ -343,11 +327,6 @@ bool fetcher_answered(struct fetcher *f, int64_t number, enum error_code err, in
         session_over(f);
     }
     return true;
-}
-
-bool fetcher_pushed(const struct fetcher *f, int64_t number)
-{
-    return number >= f->session_since;
 }
 
 bool fetcher_ended(struct fetcher *f)

@@ -23,9 +23,8 @@
  */
 #pragma once
 
-#include "proto/base/arena.h"
-#include "proto/base/slice.h"
 #include "proto/errors.h"
+#include "proto/messages.h"
 
 struct fetched;
 struct fetcher;
@@ -53,29 +52,18 @@ enum stream_wish {
     STREAM_GOES_ON = 2 /* it tells only how much of what was sent is durable */
 };
 
-struct fetcher_ask {
-    struct fetcher_key key;
-    struct fetcher_position at;
-    enum stream_wish wish;
-};
-
 struct fetcher_request {
     int64_t number; /* identifies the request to fetcher_answered() and fetcher_takes() */
-    int32_t session_id;
-    int32_t session_epoch;
-    bool wait;    /* the leader may hold the request until it has data */
-    bool streams; /* it may get many answers, or none */
-    struct fetcher_ask *asks;
-    int asks_count;
-    struct fetcher_key *forgotten;
-    int forgotten_count;
+    bool wait;      /* the leader may hold the request until it has data */
+    bool streams;   /* it may get many answers, or none */
+    struct fetch_request fetch; /* has the session and the partitions; the caller adds the rest */
 };
 
 /* Returns false if the partition cannot be fetched now. It is asked again after the back-off. */
 typedef bool fetcher_position_of(void *arg, const struct fetcher_key *key,
                                  struct fetcher_position *out);
 
-struct fetcher *fetcher_new(int64_t backoff_ms);
+struct fetcher *fetcher_new(int64_t backoff_ms, int32_t partition_max_bytes);
 void fetcher_free(struct fetcher *f);
 /* The leader can stream. */
 void fetcher_stream(struct fetcher *f);
@@ -94,13 +82,10 @@ bool fetcher_next(struct fetcher *f, int64_t now_ms, fetcher_position_of *positi
  * anything. */
 int64_t fetcher_pause_ms(const struct fetcher *f, int64_t now_ms);
 
-/* Tells that a request was answered or has failed. err is the answer's error, or any error for a
- * broken connection. Returns true if the caller should process the answer, partition by
- * partition. */
+/* Tells that a request has its last answer, or has failed. err is the answer's error, or any error
+ * for a broken connection. Returns false if no partition of the answer counts. */
 bool fetcher_answered(struct fetcher *f, int64_t number, enum error_code err, int32_t session_id,
                       int64_t now_ms);
-/* The same for an answer of a stream after which more may come. */
-bool fetcher_pushed(const struct fetcher *f, int64_t number);
 /* A later request has ended this one of a stream. Returns true if none is left. */
 bool fetcher_ended(struct fetcher *f);
 /* Whether this answer is about the partition's present position. If not, its records are known

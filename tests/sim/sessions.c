@@ -46,6 +46,7 @@ struct peer {
     int32_t epochs[PARTITIONS_MAX]; /* the leader epoch + 1; 0: not followed */
     int64_t sent, answered;         /* numbers of requests */
     int64_t plain;                  /* the last one that is not for a stream */
+    int64_t opened;                 /* the first one of the session */
     int64_t needed;                 /* as in the session */
     int64_t heard_ms;
     /* As its leader. */
@@ -57,7 +58,7 @@ static struct peer *peer_get(struct sim *s, int n, int other)
     struct peer **p = &s->nodes[n].peers[other];
     if (*p == NULL) {
         *p = mem_zalloc(sizeof(**p));
-        (*p)->fetcher = fetcher_new(BACKOFF_MS);
+        (*p)->fetcher = fetcher_new(BACKOFF_MS, INT32_MAX);
         if (s->seed % 4 != 0)
             fetcher_stream((*p)->fetcher);
     }
@@ -100,25 +101,26 @@ static bool position_of(void *node, const struct fetcher_key *key, struct fetche
 
 static void request_send(struct sim *s, int n, int leader, const struct fetcher_request *in)
 {
-    struct session_request out = {.id = in->session_id,
-                                  .epoch = in->session_epoch,
+    struct session_request out = {.id = in->fetch.session_id,
+                                  .epoch = in->fetch.session_epoch,
                                   .streams = in->streams,
                                   .broker_epoch = s->nodes[n].broker_epoch};
-    FOR_EACH (key, in->forgotten, in->forgotten_count)
-        out.forgets[key->index] = true;
-    FOR_EACH (ask, in->asks, in->asks_count) {
-        out.names[ask->key.index] = true;
-        out.wishes[ask->key.index] = ask->wish;
-        out.fetches[ask->key.index] =
-            (struct follower_fetch){.replica = n,
-                                    .leader_epoch = ask->at.leader_epoch,
-                                    .fetch_offset = ask->at.fetch_offset,
-                                    .last_fetched_epoch = ask->at.last_fetched_epoch,
-                                    .log_start_offset = ask->at.log_start_offset};
-    }
+    FOR_EACH (t, in->fetch.forgotten_topics_data, in->fetch.forgotten_topics_data_count)
+        out.forgets[t->partitions[0]] = true;
+    FOR_EACH (t, in->fetch.topics, in->fetch.topics_count)
+        FOR_EACH (ask, t->partitions, t->partitions_count) {
+            out.names[ask->partition] = true;
+            out.wishes[ask->partition] = (enum stream_wish)ask->stream_wish;
+            out.fetches[ask->partition] =
+                (struct follower_fetch){.replica = n,
+                                        .leader_epoch = ask->current_leader_epoch,
+                                        .fetch_offset = ask->fetch_offset,
+                                        .last_fetched_epoch = ask->last_fetched_epoch,
+                                        .log_start_offset = ask->log_start_offset};
+        }
     struct message *m = message_new(MSG_SESSION_FETCH, n, leader);
     m->id = in->number;
-    m->session_id = in->session_id;
+    m->session_id = in->fetch.session_id;
     buffer_append(&m->bytes, &out, sizeof(out));
     post(s, m);
 }
@@ -142,7 +144,8 @@ static void peer_step(struct sim *s, int n, int leader)
     if (fetcher_next(p->fetcher, s->now_ms, position_of, &s->nodes[n], &arena, &request)) {
         p->sent = request.number;
         p->plain = request.streams ? p->plain : request.number;
-        p->needed = request.session_id != 0 ? p->needed : 0;
+        p->opened = request.fetch.session_id != 0 ? p->opened : request.number;
+        p->needed = request.fetch.session_id != 0 ? p->needed : 0;
         request_send(s, n, leader, &request);
     }
     arena_deinit(&arena);
@@ -169,10 +172,10 @@ static void part_take(struct sim *s, struct replica *r, struct fetcher *f, struc
 static bool answer_counts(const struct sim *s, struct peer *p, const struct message *m)
 {
     if (m->repeated)
-        return m->id <= p->sent && fetcher_pushed(p->fetcher, m->id);
+        return m->id <= p->sent;
     if (m->id <= p->answered || (p->answered < p->plain && m->id != p->answered + 1))
         return false;
-    if (m->err == ERR_NONE && fetcher_pushed(p->fetcher, m->id)) {
+    if (m->err == ERR_NONE && m->id >= p->opened) {
         if (m->offset != p->needed)
             return false;
         p->needed = m->end_offset;
@@ -180,9 +183,9 @@ static bool answer_counts(const struct sim *s, struct peer *p, const struct mess
     p->heard_ms = s->now_ms;
     for (; p->answered + 1 < m->id; p->answered++)
         (void)fetcher_ended(p->fetcher);
-    if (m->goes_on)
-        return fetcher_pushed(p->fetcher, m->id);
-    return fetcher_answered(p->fetcher, ++p->answered, m->err, m->session_id, s->now_ms);
+    if (!m->goes_on)
+        (void)fetcher_answered(p->fetcher, ++p->answered, m->err, m->session_id, s->now_ms);
+    return true;
 }
 
 static void answer_take(struct sim *s, int n, struct message *m)

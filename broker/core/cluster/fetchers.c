@@ -9,7 +9,6 @@
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
-#include "proto/messages.h"
 #include "replication/purges.h"
 #include "replication/reads.h"
 #include "replication/upkeep/repair.h"
@@ -20,20 +19,15 @@
 #define THREADS_A_LANE  4 /* by default */
 #define LANES_MAX       16
 
-struct flushes {
-    VEC(struct fetcher_key) ended;
-};
-
-struct assignment {
+struct note {
+    void (*tell)(struct fetcher *f, const struct fetcher_key *key);
     struct fetcher_key key;
-    bool follows; /* false: this node stops following the partition */
 };
 
-/* New assignments for a lane. */
-struct lane_news {
-    struct lane *lane;
-    struct image *img; /* has the leader's address */
-    VEC(struct assignment) partitions;
+/* What other threads have to tell a lane. */
+struct news {
+    struct image *img; /* has the leader's address; may be NULL */
+    VEC(struct note) notes;
 };
 
 struct lane {
@@ -42,10 +36,10 @@ struct lane {
     int32_t node_id;
     struct lane *next;
     struct mutex lock;
-    struct lane_news noted; /* the wiring's thread only */
-    struct flushes flushes; /* guarded by lock; the NET thread has not seen them */
+    VEC(struct note) noted; /* the wiring's thread only; it waits for fetchers_update() */
+    struct news news;       /* guarded by lock */
     /* NET thread only */
-    struct client *client; /* NULL: the leader's address is not known yet */
+    struct client *client; /* NULL: stopped, or the leader's address is not known yet */
     struct event *timer;
     struct fetcher *fetcher;
     bool failing; /* only then may it end the trouble, which all lanes of a leader share */
@@ -234,10 +228,9 @@ static void answered(void *arg, int err, const void *response)
         suspects_note(p->fetchers->parts.suspects, p->node_id, now_ms);
     enum error_code code = err != 0 ? ERR_NETWORK_EXCEPTION : (enum error_code)r->error_code;
     outcome_note(p, err, code);
-    bool take =
-        last ? fetcher_answered(p->fetcher, number, code, err == 0 ? r->session_id : 0, now_ms)
-             : fetcher_pushed(p->fetcher, number);
-    for (int i = 0; take && i < r->responses_count; i++)
+    if (last)
+        (void)fetcher_answered(p->fetcher, number, code, err == 0 ? r->session_id : 0, now_ms);
+    for (int i = 0; code == ERR_NONE && i < r->responses_count; i++)
         partitions_take(p, number, &r->responses[i]);
     poll_leader(p);
 }
@@ -258,67 +251,23 @@ static bool position_of(void *arg, const struct fetcher_key *key, struct fetcher
     return follows;
 }
 
-/* Each partition gets a topic entry of its own, because the order of the partitions decides which
- * is served first. */
-static void asks_fill(const struct fetcher_request *next, int32_t bytes_max, struct arena *arena,
-                      struct fetch_request *in)
+static void request_send(struct lane *p, struct fetcher_request *next) ON(NET)
 {
-    in->topics = fetch_topic_array(arena, next->asks_count);
-    in->topics_count = next->asks_count;
-    for (int i = 0; i < next->asks_count; i++) {
-        const struct fetcher_ask *ask = &next->asks[i];
-        struct fetch_topic *t = &in->topics[i];
-        t->topic_id = ask->key.topic_id;
-        t->partitions = fetch_partition_array(arena, 1);
-        t->partitions_count = 1;
-        t->partitions[0].partition = ask->key.index;
-        t->partitions[0].current_leader_epoch = ask->at.leader_epoch;
-        t->partitions[0].fetch_offset = ask->at.fetch_offset;
-        t->partitions[0].last_fetched_epoch = ask->at.last_fetched_epoch;
-        t->partitions[0].log_start_offset = ask->at.log_start_offset;
-        t->partitions[0].partition_max_bytes = bytes_max;
-        t->partitions[0].stream_wish = (int8_t)ask->wish;
-    }
-}
-
-static void forgotten_fill(const struct fetcher_request *next, struct arena *arena,
-                           struct fetch_request *in)
-{
-    in->forgotten_topics_data = fetch_forgotten_topic_array(arena, next->forgotten_count);
-    in->forgotten_topics_data_count = next->forgotten_count;
-    for (int i = 0; i < next->forgotten_count; i++) {
-        struct fetch_forgotten_topic *t = &in->forgotten_topics_data[i];
-        t->topic_id = next->forgotten[i].topic_id;
-        t->partitions = &next->forgotten[i].index;
-        t->partitions_count = 1;
-    }
-}
-
-static void request_send(struct lane *p, struct arena *arena, const struct fetcher_request *next)
-{
-    thread_assert(&NET);
     const struct config *c = p->fetchers->parts.config;
     const struct self *self = p->fetchers->parts.self;
-    struct fetch_request in;
-    fetch_request_init(&in);
-    in.replica_state.replica_id = self->id;
-    in.replica_state.replica_epoch = atomic_load(&self->broker_epoch);
-    in.max_wait_ms = next->wait ? (int32_t)config_number(c, CONFIG_REPLICA_WAIT_MS) : 0;
-    in.min_bytes = 1;
-    in.max_bytes = (int32_t)config_number(c, CONFIG_REPLICA_RESPONSE_BYTES);
-    in.window_bytes = next->streams ? in.max_bytes : 0;
-    in.session_id = next->session_id;
-    in.session_epoch = next->session_epoch;
-    in.rack_id = SLICE("");
-    asks_fill(next, (int32_t)config_number(c, CONFIG_REPLICA_FETCH_BYTES), arena, &in);
-    forgotten_fill(next, arena, &in);
+    struct fetch_request *in = &next->fetch;
+    in->replica_state.replica_id = self->id;
+    in->replica_state.replica_epoch = atomic_load(&self->broker_epoch);
+    in->max_wait_ms = next->wait ? (int32_t)config_number(c, CONFIG_REPLICA_WAIT_MS) : 0;
+    in->max_bytes = (int32_t)config_number(c, CONFIG_REPLICA_RESPONSE_BYTES);
+    in->window_bytes = next->streams ? in->max_bytes : 0;
     struct fetch_call *call = mem_alloc(sizeof(*call));
     *call = (struct fetch_call){p, next->number, next->streams};
     client_send_stream(
         p->client, &(struct client_stream){.api_key = API_FETCH,
                                            .version = FETCH_VERSION,
-                                           .message = &in,
-                                           .timeout_ms = (int64_t)in.max_wait_ms + TIMEOUT_MORE_MS,
+                                           .message = in,
+                                           .timeout_ms = (int64_t)in->max_wait_ms + TIMEOUT_MORE_MS,
                                            .goes_on = next->streams ? goes_on : NULL,
                                            .answered = answered,
                                            .arg = call});
@@ -326,7 +275,7 @@ static void request_send(struct lane *p, struct arena *arena, const struct fetch
 
 static void poll_leader(struct lane *p)
 {
-    if (p->stopped || p->client == NULL)
+    if (p->client == NULL)
         return;
     struct fetcher_request next;
     int64_t now_ms = clock_monotonic_ms(); /* once, or a pause could end unseen in between */
@@ -336,7 +285,7 @@ static void poll_leader(struct lane *p)
         arena_init(&arena, 0);
         more = fetcher_next(p->fetcher, now_ms, position_of, p, &arena, &next);
         if (more)
-            request_send(p, &arena, &next);
+            request_send(p, &next);
         arena_deinit(&arena);
     }
     int64_t pause_ms = fetcher_pause_ms(p->fetcher, now_ms);
@@ -378,7 +327,7 @@ static void repair_send(void *arg)
     thread_assert(&NET);
     struct repair_call *call = arg;
     struct lane *p = call->lane;
-    if (p->stopped || p->client == NULL) {
+    if (p->client == NULL) {
         free(call);
         return;
     }
@@ -392,7 +341,6 @@ static void repair_send(void *arg)
     partition.fetch_offset = call->offset;
     partition.partition_max_bytes = REPAIR_BYTES;
     in.max_bytes = REPAIR_BYTES;
-    in.rack_id = SLICE("");
     in.topics = &topic;
     in.topics_count = 1;
     client_send(p->client, API_FETCH, FETCH_VERSION, &in, TIMEOUT_MORE_MS, repair_answered, call);
@@ -401,19 +349,30 @@ static void repair_send(void *arg)
 /* --- News --- */
 
 /* One sync of a journal ends many flushes. One request tells of all. */
-static void flushed_run(void *arg)
+static void news_run(void *arg)
 {
     thread_assert(&NET);
     struct lane *p = arg;
     mutex_lock(&p->lock);
-    struct flushes taken = p->flushes;
-    p->flushes = (struct flushes){0};
+    struct news news = p->news;
+    p->news = (struct news){0};
     mutex_unlock(&p->lock);
-    for (size_t i = 0; i < taken.ended.count && !p->stopped; i++)
-        fetcher_flushed(p->fetcher, &taken.ended.items[i]);
-    vec_deinit(&taken.ended);
-    if (!p->stopped)
+    const struct image_broker *leader = news.img ? image_find_broker(news.img, p->node_id) : NULL;
+    if (!p->stopped) {
+        if (leader != NULL)
+            peers_connect(p->fetchers->parts.peers, p->thread, leader, "millrace-fetcher",
+                          &p->client);
+        if (leader != NULL && level_of(news.img) >= LEVEL_STREAMS)
+            fetcher_stream(p->fetcher);
+        FOR_EACH (note, news.notes.items, news.notes.count) {
+            note->tell(p->fetcher, &note->key);
+            if (note->tell == fetcher_leave) /* perhaps nothing is fetched any more */
+                outcome_note(p, 0, ERR_NONE);
+        }
         event_active(p->timer, EV_TIMEOUT, 0);
+    }
+    vec_deinit(&news.notes);
+    image_unref(news.img);
 }
 
 static struct lane *_Atomic *lanes_of(struct fetchers *fs, const struct fetcher_key *key)
@@ -436,53 +395,12 @@ void fetchers_flushed(struct fetchers *fs, int32_t leader, struct uuid topic_id,
     if (p == NULL)
         return;
     mutex_lock(&p->lock);
-    vec_push(&p->flushes.ended, key);
-    if (p->flushes.ended.count == 1)
-        net_call(p->thread, flushed_run, p);
+    vec_push(&p->news.notes, ((struct note){fetcher_flushed, key}));
+    if (p->news.notes.count == 1)
+        net_call(p->thread, news_run, p);
     else
         net_wake(p->thread);
     mutex_unlock(&p->lock);
-}
-
-/* Earlier errors prove nothing after a change of roles: perhaps nothing is fetched any more. */
-static void leader_connect(struct lane *p, const struct image_broker *leader) ON(NET)
-{
-    const struct fetchers_parts *parts = &p->fetchers->parts;
-    troubles_clear(parts->self->troubles, TROUBLE_FETCH, p->node_id, NULL);
-    peers_connect(parts->peers, p->thread, leader, "millrace-fetcher", &p->client);
-}
-
-static void assignment_run(void *arg)
-{
-    thread_assert(&NET);
-    struct lane_news *news = arg;
-    struct lane *p = news->lane;
-    if (!p->stopped) {
-        const struct image_broker *leader = image_find_broker(news->img, p->node_id);
-        if (leader != NULL)
-            leader_connect(p, leader);
-        if (level_of(news->img) >= LEVEL_STREAMS)
-            fetcher_stream(p->fetcher);
-        FOR_EACH (a, news->partitions.items, news->partitions.count) {
-            if (a->follows)
-                fetcher_follow(p->fetcher, &a->key);
-            else
-                fetcher_leave(p->fetcher, &a->key);
-        }
-        poll_leader(p);
-    }
-    vec_deinit(&news->partitions);
-    image_unref(news->img);
-    free(news);
-}
-
-static void lane_start(void *arg)
-{
-    thread_assert(&NET);
-    struct lane *p = arg;
-    p->fetcher = fetcher_new(BACKOFF_MS);
-    p->timer = evtimer_new(p->thread->base, on_timer, p);
-    CHECK(p->timer != NULL);
 }
 
 static struct lane *lane_get(struct fetchers *fs, int32_t leader, const struct fetcher_key *key)
@@ -496,7 +414,10 @@ static struct lane *lane_get(struct fetchers *fs, int32_t leader, const struct f
                        .node_id = leader,
                        .next = *lanes_of(fs, key)};
     mutex_init(&p->lock);
-    net_call(p->thread, lane_start, p);
+    p->fetcher = fetcher_new(BACKOFF_MS,
+                             (int32_t)config_number(fs->parts.config, CONFIG_REPLICA_FETCH_BYTES));
+    p->timer = evtimer_new(p->thread->base, on_timer, p);
+    CHECK(p->timer != NULL);
     vec_push(&fs->all, p);
     *lanes_of(fs, key) = p;
     return p;
@@ -511,10 +432,9 @@ static int32_t followed_of(const struct image_topic *topic, int32_t index, int32
     return follows ? p->leader : -1;
 }
 
-static void assignment_note(struct fetchers *fs, int32_t leader, struct assignment a)
+static void note_add(struct lane *p, struct note note)
 {
-    struct lane *p = lane_get(fs, leader, &a.key);
-    vec_push(&p->noted.partitions, a);
+    vec_push(&p->noted, note);
 }
 
 void fetchers_note_topic(struct fetchers *fs, const struct image_topic *before,
@@ -526,20 +446,26 @@ void fetchers_note_topic(struct fetchers *fs, const struct image_topic *before,
         struct fetcher_key key = {newest->id, i, 0};
         int32_t was = followed_of(before, i, self), is = followed_of(topic, i, self);
         if (was >= 0 && was != is)
-            assignment_note(fs, was, (struct assignment){key, false});
+            note_add(lane_get(fs, was, &key), (struct note){fetcher_leave, key});
         if (is >= 0)
-            assignment_note(fs, is, (struct assignment){key, true});
+            note_add(lane_get(fs, is, &key), (struct note){fetcher_follow, key});
     }
 }
 
 /* Every lane gets the image, because its leader's address may be new. */
 static void news_send(struct fetchers *fs, struct image *img, bool waits)
 {
-    FOR_EACH (p, fs->all.items, fs->all.count) {
-        struct lane_news *news = mem_alloc(sizeof(*news));
-        *news = (struct lane_news){*p, image_ref(img), (*p)->noted.partitions};
-        (*p)->noted = (struct lane_news){0};
-        (waits ? net_call_wait : net_call)((*p)->thread, assignment_run, news);
+    for (size_t i = 0; i < fs->all.count; i++) {
+        struct lane *p = fs->all.items[i];
+        mutex_lock(&p->lock);
+        struct image *unseen = p->news.img;
+        p->news.img = image_ref(img);
+        FOR_EACH (note, p->noted.items, p->noted.count)
+            vec_push(&p->news.notes, *note);
+        mutex_unlock(&p->lock);
+        (waits ? net_call_wait : net_call)(p->thread, news_run, p);
+        vec_deinit(&p->noted);
+        image_unref(unseen);
     }
 }
 

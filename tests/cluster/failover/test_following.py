@@ -1,5 +1,6 @@
 """Responses to a follower whose fetches race with changes on the leader."""
 import contextlib
+import itertools
 import os
 import pathlib
 import re
@@ -252,7 +253,7 @@ def relay():
         server.shutdown()
 
 
-def test_an_idle_connection_does_not_hide_that_another_gets_no_records(make_cluster, relay):
+def test_no_idle_connection_or_new_image_hides_that_one_gets_no_records(make_cluster, relay):
     cluster = make_cluster(3, num_replica_fetchers=2, replica_fetch_wait_max_ms=100,
                            auto_balance="false")
     relay.broker = "127.0.0.1", cluster.port
@@ -264,4 +265,12 @@ def test_an_idle_connection_does_not_hide_that_another_gets_no_records(make_clus
         assert api.create_topics(conn, [spec])["lanes"].error == 0
         batch = records.batch([LosingRelay.LOST * 10])
         until(lambda: api.produce(conn, "lanes", batch, acks=1).error == 0)
-    until(lambda: re.search("a trouble lasts.*kind=fetch peer=1", cluster.log(2)), 20, "a warning")
+        numbers = itertools.count(1)
+
+        def is_reported():
+            change = {"name": "segment.jitter.ms", "config_operation": 0,
+                      "value": str(next(numbers))}
+            ask(conn, "IncrementalAlterConfigs", 1, resources=[
+                {"resource_type": 2, "resource_name": "lanes", "configs": [change]}])
+            return re.search("a trouble lasts.*kind=fetch peer=1", cluster.log(2))
+        until(is_reported, 20, "a warning")

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "proto/base/vec.h"
 #include "replication/partition/fetcher.h"
 #include "replication/partition/partition.h"
 
@@ -55,7 +56,7 @@ static void assign(struct bench *b, int count)
 
 static void bench_init(struct bench *b, int count)
 {
-    *b = (struct bench){.f = fetcher_new(BACKOFF_MS), .now_ms = 1000};
+    *b = (struct bench){.f = fetcher_new(BACKOFF_MS, 1 << 20), .now_ms = 1000};
     arena_init(&b->arena, 0);
     assign(b, count);
 }
@@ -71,16 +72,18 @@ static const char *next(struct bench *b)
 {
     if (!fetcher_next(b->f, b->now_ms, position_of, b, &b->arena, &b->request))
         return "none";
-    const struct fetcher_request *r = &b->request;
+    const struct fetch_request *r = &b->request.fetch;
     int size = snprintf(b->text, sizeof(b->text), "%d/%d%s:", r->session_id, r->session_epoch,
-                        r->wait ? "" : "!");
-    for (int i = 0; i < r->asks_count; i++)
-        size += snprintf(b->text + size, sizeof(b->text) - (size_t)size, " %d%c%d",
-                         r->asks[i].key.index, "@>="[r->asks[i].wish],
-                         (int)r -> asks[i].at.fetch_offset);
-    for (int i = 0; i < r->forgotten_count; i++)
-        size +=
-            snprintf(b->text + size, sizeof(b->text) - (size_t)size, " -%d", r->forgotten[i].index);
+                        b->request.wait ? "" : "!");
+    assert_in_range(r->topics_count, 0, 1); /* all partitions are of one topic */
+    FOR_EACH (t, r->topics, r->topics_count)
+        FOR_EACH (p, t->partitions, t->partitions_count) {
+            char wish = "@>="[p->stream_wish];
+            size += snprintf(b->text + size, sizeof(b->text) - (size_t)size, " %d%c%d",
+                             p->partition, wish, (int)p->fetch_offset);
+        }
+    FOR_EACH (t, r->forgotten_topics_data, r->forgotten_topics_data_count)
+        size += snprintf(b->text + size, sizeof(b->text) - (size_t)size, " -%d", t->partitions[0]);
     return b->text;
 }
 
@@ -161,8 +164,8 @@ static void only_partition_keeps_its_session_while_it_is_flushed(void **state)
     open_session(&b);
     for (int32_t epoch = 1; epoch < 5; epoch++) {
         assert_string_not_equal(next(&b), "none");
-        assert_int_equal(b.request.session_epoch, epoch);
-        assert_int_equal(b.request.forgotten_count, 0);
+        assert_int_equal(b.request.fetch.session_epoch, epoch);
+        assert_int_equal(b.request.fetch.forgotten_topics_data_count, 0);
         assert_true(answer(&b, epoch + 1));
         records(&b, 0, true);
         assert_string_equal(next(&b), "none");
@@ -254,6 +257,7 @@ static void answer_of_a_former_session_is_not_taken(void **state)
     assign(&b, 1);
     assert_string_equal(next(&b), "0/0!: 0@0");
     assert_false(answer(&b, 2));
+    assert_false(takes(&b, 2, 0));
     assert_true(answer(&b, 3));
     assert_string_equal(next(&b), "9/1:");
     bench_deinit(&b);
@@ -269,7 +273,7 @@ static void partition_that_leaves_is_forgotten_and_the_session_goes_on(void **st
     assign(&b, 1);
     assign(&b, 3); /* two return before the leader is told; one of them has no position yet */
     b.offsets[2] = -1;
-    assert_string_equal(next(&b), "9/2: 1@0 -2 -3");
+    assert_string_equal(next(&b), "9/2: 1@0 -3 -2");
     assert_true(answer(&b, 2));
     assert_true(takes(&b, 2, 0));
     for (int32_t i = 1; i < 4; i++)
@@ -332,7 +336,7 @@ static void streamed(struct bench *b, int64_t number, int32_t index, enum error_
 {
     struct fetcher_key k = key(index);
     struct fetched part = {.records = SLICE("five"), .streamed = true};
-    assert_true(fetcher_pushed(b->f, number) && takes(b, number, index));
+    assert_true(takes(b, number, index));
     b->unflushed[index] += err == ERR_NONE ? 5 : 0;
     struct fetcher_result result = {err, err == ERR_NONE, b->offsets[index] + b->unflushed[index]};
     fetcher_appended(b->f, &k, &part, result, b->now_ms);
@@ -397,7 +401,7 @@ static void an_answer_without_records_makes_it_look_at_its_position(void **state
     fetcher_appended(b.f, &first, &(struct fetched){.streamed = true},
                      (struct fetcher_result){.next_offset = 5}, b.now_ms);
     assert_string_equal(next(&b), "9/2: 0=5");
-    assert_int_equal(b.request.asks[0].at.log_start_offset, 3);
+    assert_int_equal(b.request.fetch.topics[0].partitions[0].log_start_offset, 3);
     bench_deinit(&b);
 }
 

@@ -247,47 +247,14 @@ static bool position_of(void *arg, const struct fetcher_key *key, struct fetcher
     return true;
 }
 
-static void asks_fill(struct source_session *l, const struct fetcher_request *next,
-                      struct fetch_request *in)
+/* Replaces a topic's id by the source's name and id. Returns false if it is no longer known. */
+static bool topic_translate(struct source_session *l, struct uuid *id, struct slice *name)
 {
-    const struct map *topics = &l->mirror->all->topics;
-    struct fetch_partition *partitions = fetch_partition_array(&l->arena, next->asks_count);
-    in->topics = fetch_topic_array(&l->arena, next->asks_count);
-    for (int i = 0; i < next->asks_count; i++) {
-        const struct fetcher_ask *ask = &next->asks[i];
-        if (i == 0 || !uuid_equal(ask->key.topic_id, ask[-1].key.topic_id)) {
-            const struct copied_topic *t = map_find(topics, MAP_KEY(ask->key.topic_id));
-            struct fetch_topic *topic = &in->topics[in->topics_count++];
-            topic->topic = arena_text(&l->arena, t->name);
-            topic->topic_id = t->source_id;
-            topic->partitions = &partitions[i];
-        }
-        in->topics[in->topics_count - 1].partitions_count++;
-        partitions[i].partition = ask->key.index;
-        partitions[i].current_leader_epoch = ask->at.leader_epoch;
-        partitions[i].fetch_offset = ask->at.fetch_offset;
-        partitions[i].last_fetched_epoch = ask->at.last_fetched_epoch;
-        partitions[i].partition_max_bytes = PARTITION_BYTES;
-    }
-}
-
-/* Returns false if a topic is no longer known here, so that the source cannot be told its name. */
-static bool forgotten_fill(struct source_session *l, const struct fetcher_request *next,
-                           struct fetch_request *in)
-{
-    in->forgotten_topics_data = fetch_forgotten_topic_array(&l->arena, next->forgotten_count);
-    in->forgotten_topics_data_count = next->forgotten_count;
-    for (int i = 0; i < next->forgotten_count; i++) {
-        struct fetch_forgotten_topic *topic = &in->forgotten_topics_data[i];
-        const struct copied_topic *t =
-            map_find(&l->mirror->all->topics, MAP_KEY(next->forgotten[i].topic_id));
-        if (t == NULL)
-            return false;
-        topic->topic = arena_text(&l->arena, t->name);
-        topic->topic_id = t->source_id;
-        topic->partitions = &next->forgotten[i].index;
-        topic->partitions_count = 1;
-    }
+    const struct copied_topic *t = map_find(&l->mirror->all->topics, MAP_KEY(*id));
+    if (t == NULL)
+        return false;
+    *name = arena_text(&l->arena, t->name);
+    *id = t->source_id;
     return true;
 }
 
@@ -296,22 +263,22 @@ static bool request_send(struct source_session *l, const struct fetcher_request 
 {
     const struct mirror *m = l->mirror;
     struct fetch_request *in = arena_need(&l->arena, sizeof(*in));
-    fetch_request_init(in);
-    asks_fill(l, next, in);
-    if (!forgotten_fill(l, next, in)) { /* a new session has only the others */
+    bool known = true;
+    *in = next->fetch;
+    FOR_EACH (t, in->topics, in->topics_count)
+        known = known && topic_translate(l, &t->topic_id, &t->topic);
+    FOR_EACH (t, in->forgotten_topics_data, in->forgotten_topics_data_count)
+        known = known && topic_translate(l, &t->topic_id, &t->topic);
+    if (!known) { /* a new session has only the others */
         (void)fetcher_answered(l->fetcher, next->number, ERR_FETCH_SESSION_ID_NOT_FOUND, 0, now_ms);
         return false;
     }
     /* No second request can end the wait, so it is short while a partition is left out. */
     bool complete = fetcher_pause_ms(l->fetcher, now_ms) < 0;
     in->max_wait_ms = !next->wait ? 0 : complete ? WAIT_MS : BACKOFF_MS;
-    in->min_bytes = 1;
     in->max_bytes = m->bytes_per_second > 0
                         ? (int32_t)MIN(m->bytes_per_second / RATE_SHARES + 1, ANSWER_BYTES)
                         : ANSWER_BYTES;
-    in->session_id = next->session_id;
-    in->session_epoch = next->session_epoch;
-    in->rack_id = SLICE("");
     l->number = next->number;
     struct source_request request = {.broker = l->broker,
                                      .connection_id = l->index,
@@ -364,7 +331,7 @@ struct source_session *session_get(struct mirror *m, int32_t broker, const struc
     l->broker = broker;
     l->index = index;
     l->life = 1;
-    l->fetcher = fetcher_new(BACKOFF_MS);
+    l->fetcher = fetcher_new(BACKOFF_MS, PARTITION_BYTES);
     l->timer = evtimer_new(m->all->thread->base, on_turn, l);
     CHECK(l->timer != NULL);
     vec_push(&m->sessions, l);
