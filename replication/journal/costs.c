@@ -3,10 +3,17 @@
 
 #include "proto/base/check.h"
 
-#define BYTES_A_US  100 /* even a spinning disk writes so fast in one piece */
-#define SAMPLES     16  /* about so many of the last syncs count */
-#define ORDINARY_US 5000
-#define WEIGHT_MAX  8
+#define BYTES_A_US    100 /* even a spinning disk writes so fast in one piece */
+#define SAMPLES       16  /* about so many of the last syncs count */
+#define ORDINARY_US   5000
+#define WEIGHT_MAX    8
+#define DENSE_ENTRIES 5000     /* a second; a few clients that wait for each answer make fewer */
+#define DENSE_WIDTH   3        /* entries of a commit */
+#define PAUSE_COMMITS 3        /* a pause is as long as so many, */
+#define PAUSE_US      2400     /* but ends so long after the last one began */
+#define DRAIN_SYNCS   4        /* a drain pauses for as long as so many of its syncs take, */
+#define DRAIN_US      20000    /* and at most so long */
+#define DRAIN_ALL_US  10000000 /* for all its pauses */
 
 void costs_sync_began(struct costs *c, int64_t now_us)
 {
@@ -28,7 +35,7 @@ void costs_sync_ended(struct costs *c, int64_t now_us, int64_t bytes, int64_t qu
 
 void costs_limit(struct costs *c, int64_t quickest_us)
 {
-    c->sync_us = MIN(c->sync_us, quickest_us);
+    c->sync_us = MIN((int64_t)c->sync_us, quickest_us);
 }
 
 int64_t costs_sync_bytes(int64_t sync_us)
@@ -44,4 +51,19 @@ bool costs_favour_journal(int64_t sync_us, int64_t bytes)
 int costs_weight(int64_t sync_us)
 {
     return (int)MIN(MAX(sync_us / ORDINARY_US, (int64_t)1), (int64_t)WEIGHT_MAX);
+}
+
+bool costs_favour_pauses(int64_t entries_a_second, int64_t syncs_a_second)
+{
+    return entries_a_second >= DENSE_ENTRIES && entries_a_second >= DENSE_WIDTH * syncs_a_second;
+}
+
+int64_t costs_pause_us(int64_t commit_us)
+{
+    return MAX(MIN(PAUSE_COMMITS * commit_us, PAUSE_US - commit_us), (int64_t)0);
+}
+
+int64_t costs_drain_pause_us(int64_t sync_us, size_t segments)
+{
+    return MIN(DRAIN_SYNCS * sync_us, MIN(DRAIN_US, DRAIN_ALL_US / (int64_t)segments));
 }

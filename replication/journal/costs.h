@@ -1,5 +1,5 @@
 /*
- * What a sync of one segment costs a disk, and so which flushes are cheaper in the journal. Pure.
+ * What a sync costs a disk: which flushes are cheaper in the journal, and which pauses pay. Pure.
  *
  * The journal saves a sync, and writes the bytes twice. A disk may work on many syncs at once, so
  * the cost of one is not its duration. It is the time by which each keeps the disk busy longer,
@@ -8,6 +8,7 @@
 #pragma once
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #define COSTS_BYTES_MIN (40 << 10) /* the CPU pays for a sync, too, however fast the disk is */
@@ -18,7 +19,7 @@ struct costs {
     int running;      /* syncs */
     int64_t since_us; /* when the last one ended, or the first of those that run began */
     int64_t samples;
-    int64_t sync_us;
+    _Atomic int64_t sync_us; /* it may be read without the lock of the rest */
 };
 
 void costs_sync_began(struct costs *c, int64_t now_us);
@@ -37,3 +38,11 @@ bool costs_favour_journal(int64_t sync_us, int64_t bytes);
 /* For how many flushes one counts when the folder decides whether to begin a journal. A slow disk
  * could never do as many as are asked for. */
 int costs_weight(int64_t sync_us);
+
+/* Whether flushes come so densely that the journal should gather them. Each commit costs the disk
+ * and the CPU about the same, and so do the messages that follow it. */
+bool costs_favour_pauses(int64_t entries_a_second, int64_t syncs_a_second);
+/* Returns the pause after a commit that took `commit_us`. */
+int64_t costs_pause_us(int64_t commit_us);
+/* How long a drain that is in no hurry leaves the disk to the commits after each of its syncs. */
+int64_t costs_drain_pause_us(int64_t sync_us, size_t segments);

@@ -11,25 +11,25 @@
 #include "proto/base/thread.h"
 #include "proto/base/vec.h"
 
-struct segment;
+struct drained {
+    struct segment *seg; /* with a reference */
+    int err;             /* of its sync */
+};
 
 /* A zeroed one is empty. */
 struct drain {
-    VEC(struct segment *) segments; /* with references; constant once a thread works on them */
+    VEC(struct drained) segments; /* none is added once a thread works on them */
     VEC(pthread_t) threads;
     struct rest *waiting; /* is cut when the last segment is synced; may be NULL */
     atomic_size_t next, done;
     atomic_bool hurries;
     atomic_bool awaited; /* somebody needs its end, so it does not pause; any thread sets it */
-    atomic_int error;    /* the first one, but for this: */
-    atomic_bool full;    /* held batches found no room */
-    bool *unwritten;     /* for each segment, whether its batches found none; may be NULL */
 };
 
 /* Starts threads until `threads` of them work on it. Returns false if none could be started. */
 bool drain_help(struct drain *d, int threads);
 bool drain_is_done(const struct drain *d);
-/* Syncs what is left, with the help of `threads`. 0 or -errno, which is -ENOSPC only if another
+/* Syncs what is left, with the help of `threads`. 0 or -errno, which is fs_is_full() only if another
  * drain of the same segments may succeed. */
 int drain_await(struct drain *d, int threads) MUST_CHECK;
 /* Empties a drain that has no threads, without a sync. */

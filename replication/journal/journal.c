@@ -41,11 +41,11 @@ struct journal {
     struct buffer block; /* the next one; aligned, and so large that it never moves */
     bool direct; /* blocks are written past the page cache, which would cost more than the write */
     struct commit commit;
-    int64_t unsynced_number;        /* all blocks before this one are on disk */
-    VEC(struct segment *) segments; /* for the next drain, with references */
-    int64_t drains;                 /* the number of the next drain */
-    bool undrained;                 /* a commit was made since the last drain began */
-    struct segment *fullest;        /* of these, to be written behind next; NULL: none */
+    int64_t unsynced_number; /* all blocks before this one are on disk */
+    struct drain next;       /* has no threads yet */
+    int64_t drains;          /* the number of the next drain */
+    bool undrained;          /* a commit was made since the last drain began */
+    struct segment *fullest; /* of its segments, to be written behind next; NULL: none */
     _Atomic int64_t last_mark;
     atomic_bool broken;
     int kept; /* -errno of a segment's sync: the entries must stay */
@@ -142,10 +142,8 @@ int journal_remove(const struct journal_place *place, bool noted)
 
 int journal_close(struct journal *j)
 {
-    struct drain drain;
-    journal_drain_begin(j, &drain);
-    int err = MUTANT(MUTANT_JOURNAL_NOT_DRAINED) ? 0 : drain_await(&drain, j->place.threads);
-    drain_drop(&drain);
+    int err = MUTANT(MUTANT_JOURNAL_NOT_DRAINED) ? 0 : drain_await(&j->next, j->place.threads);
+    drain_drop(&j->next);
     if (j->kept == 0)
         j->kept = err;
     atomic_store(&j->broken, true);
@@ -154,11 +152,9 @@ int journal_close(struct journal *j)
 
 void journal_free(struct journal *j)
 {
-    struct drain drain;
     if (j == NULL)
         return;
-    journal_drain_begin(j, &drain);
-    drain_drop(&drain);
+    drain_drop(&j->next);
     if (j->file.fd >= 0)
         j->place.fs->close(j->place.fs->arg, j->file);
     buffer_deinit(&j->block);
@@ -290,7 +286,7 @@ static void drain_later(struct journal *j, struct segment *seg)
         return;
     seg->drain = j->drains;
     segment_ref(seg);
-    vec_push(&j->segments, seg);
+    vec_push(&j->next.segments, (struct drained){.seg = seg});
 }
 
 bool journal_add(struct journal *j, const struct log_flush *flush)
@@ -304,7 +300,7 @@ bool journal_add(struct journal *j, const struct log_flush *flush)
     size_t size = j->block.size;
     if (j->commit.error != 0 || size_with(j, &entry) > JOURNAL_BLOCK_BYTES_MAX)
         return false;
-    bool too_many = j->place.segments_max > 0 && j->segments.count >= j->place.segments_max &&
+    bool too_many = j->place.segments_max > 0 && j->next.segments.count >= j->place.segments_max &&
                     seg->drain != j->drains;
     if (too_many || ring_place(&j->ring, size_with(j, &entry)) < 0) {
         atomic_fetch_add(&j->counts->of[JOURNAL_REFUSALS], 1);
@@ -376,7 +372,7 @@ void journal_write_behind(struct journal *j, int64_t bytes_min)
 
 int64_t journal_drain_due_ms(const struct journal *j)
 {
-    if (j->segments.count == 0)
+    if (j->next.segments.count == 0)
         return INT64_MAX;
     /* Without a commit, the segments are those of a write that failed. */
     return journal_is_broken(j) || !j->undrained ? INT64_MIN : ring_drain_due_ms(&j->ring);
@@ -385,11 +381,9 @@ int64_t journal_drain_due_ms(const struct journal *j)
 void journal_drain_begin(struct journal *j, struct drain *drain)
 {
     CHECK(j->commit.entries == 0);
-    *drain = (struct drain){.unwritten = mem_zalloc(j->segments.count * sizeof(bool))};
+    *drain = j->next;
+    j->next = (struct drain){0};
     j->drained = j->ring;
-    FOR_EACH (seg, j->segments.items, (ptrdiff_t)j->segments.count)
-        vec_push(&drain->segments, *seg);
-    vec_deinit(&j->segments);
     j->fullest = NULL;
     j->drains++;
     j->undrained = false;
@@ -404,9 +398,9 @@ int journal_drain_end(struct journal *j, struct drain *drain)
 {
     atomic_fetch_add(&j->counts->of[JOURNAL_SEGMENT_SYNCS], (int64_t)drain->segments.count);
     int sync_error = drain_await(drain, 0);
-    for (size_t i = 0; fs_is_full(sync_error) && i < drain->segments.count; i++)
-        if (drain->unwritten[i]) /* another one may be deleted, and has to free its room */
-            drain_later(j, drain->segments.items[i]);
+    FOR_EACH (s, drain->segments.items, fs_is_full(sync_error) ? drain->segments.count : 0)
+        if (s->err != 0) /* another one may be deleted, and has to free its room */
+            drain_later(j, s->seg);
     drain_drop(drain);
     if (fs_is_full(sync_error))
         return sync_error;

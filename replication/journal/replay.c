@@ -57,7 +57,7 @@ static int run_of(struct replay *r, const struct journal_entry *entry, struct ru
     if (err == 0)
         err = fs_find_file(fs, path);
     if (err == 0)
-        vec_push(&r->drain.segments, seg);
+        vec_push(&r->drain.segments, (struct drained){.seg = seg});
     else
         segment_unref(seg);
     *out = mem_zalloc(sizeof(**out));

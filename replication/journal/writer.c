@@ -9,7 +9,6 @@
 #include "proto/base/mutant.h"
 #include "proto/base/wakeup.h"
 #include "replication/journal/costs.h"
-#include "replication/journal/pause.h"
 #include "replication/journal/ring.h"
 #include "replication/log/log_journal.h"
 #include "replication/replicas_internal.h"
@@ -29,7 +28,6 @@ struct writer {
     struct journal_counts counts;
     struct rest rest, pausing; /* without work, and between commits */
     atomic_bool hurried;
-    _Atomic int64_t sync_us; /* a copy of costs.sync_us */
 
     struct mutex lock; /* taken after a replica's lock, or alone */
     /* Guarded by lock. */
@@ -79,7 +77,8 @@ static void wake(void *rest)
 
 static bool pays(const struct writer *w, int64_t bytes)
 {
-    return costs_favour_journal(atomic_load(&w->sync_us), bytes);
+    return w->dir->owner->options.journal.bytes > 0 &&
+           costs_favour_journal(w->costs.sync_us, bytes);
 }
 
 static void commit(struct writer *w)
@@ -103,7 +102,6 @@ static void commit(struct writer *w)
     int64_t quickest_us = meter_quickest_us(&w->dir->disk.meter, clock_monotonic_us());
     mutex_lock(&w->lock);
     costs_limit(&w->costs, quickest_us);
-    atomic_store(&w->sync_us, w->costs.sync_us);
     mutex_unlock(&w->lock);
     /* Not by the cost: that cannot rise while the journal takes all flushes. */
     journal_write_behind(w->journal, costs_sync_bytes(quickest_us));
@@ -197,7 +195,7 @@ static int64_t pace_keep(struct writer *w)
         int64_t syncs = atomic_load(&w->counts.of[JOURNAL_SYNCS]);
         int64_t rate = (entries - w->paced_entries) * 1000 / passed_ms;
         bool held = w->holds;
-        w->gathers = pause_pays(rate, (syncs - w->paced_syncs) * 1000 / passed_ms);
+        w->gathers = costs_favour_pauses(rate, (syncs - w->paced_syncs) * 1000 / passed_ms);
         w->holds = ring_holds(held, rate, rs->options.journal.holding_rate,
                               rs->fs->free_bytes(rs->fs->arg, w->dir->path), w->bytes);
         w->paced_ms = now_ms;
@@ -266,7 +264,7 @@ static void writer_run(void *arg)
             commit(w);
         int64_t now_us = clock_monotonic_us();
         if (any && w->gathers)
-            (void)rest_until(&w->pausing, now_us + pause_after_us(now_us - began_us));
+            (void)rest_until(&w->pausing, now_us + costs_pause_us(now_us - began_us));
         if (!stopping)
             (void)rest_for(&w->rest, w->journal != NULL ? upkeep(w) : IDLE_MS);
     }
@@ -286,7 +284,7 @@ static bool is_open(const struct writer *w) HOLDS(w->lock)
 bool writer_take(struct writer *w, struct replica_entry *e)
 {
     const struct log *log = partition_log(e->base.partition);
-    if (w == NULL || !log_may_journal(log) || !pays(w, log_unflushed_bytes(log)))
+    if (!log_may_journal(log) || !pays(w, log_unflushed_bytes(log)))
         return false;
     mutex_lock(&w->lock);
     bool taken = is_open(w), first = list_is_empty(&w->queue);
@@ -311,7 +309,7 @@ static void demand(struct writer *w) HOLDS(w->lock)
 
 void writer_prepare(struct writer *w, struct log *log)
 {
-    if (w == NULL || !pays(w, log_unflushed_bytes(log)))
+    if (!pays(w, log_unflushed_bytes(log)))
         return;
     mutex_lock(&w->lock);
     if (w->journal == NULL)
@@ -324,8 +322,6 @@ void writer_prepare(struct writer *w, struct log *log)
 
 int writer_sync_segments(struct writer *w, struct log *log, struct log_flush *flush)
 {
-    if (w == NULL)
-        return log_flush_sync(log, flush);
     mutex_lock(&w->lock);
     costs_sync_began(&w->costs, clock_monotonic_us());
     mutex_unlock(&w->lock);
@@ -337,28 +333,23 @@ int writer_sync_segments(struct writer *w, struct log *log, struct log_flush *fl
     mutex_lock(&w->lock);
     costs_sync_ended(&w->costs, now_us, plain ? flush->end_position - flush->position : 0,
                      quickest_us);
-    atomic_store(&w->sync_us, w->costs.sync_us);
     mutex_unlock(&w->lock);
     return err;
 }
 
 void writer_hurry(struct writer *w)
 {
-    if (w != NULL && !atomic_exchange(&w->hurried, true))
+    if (!atomic_exchange(&w->hurried, true))
         rest_cut(&w->rest);
 }
 
 const struct journal_counts *writer_counts(const struct replicas *rs, int dir)
 {
-    static const struct journal_counts none;
-    const struct writer *w = rs->dirs[dir].writer;
-    return w != NULL ? &w->counts : &none;
+    return &rs->dirs[dir].writer->counts;
 }
 
 struct writer *writer_new(struct log_dir *dir)
 {
-    if (dir->owner->options.journal.bytes <= 0)
-        return NULL;
     struct writer *w = mem_zalloc(sizeof(*w));
     w->dir = dir;
     mutex_init(&w->lock);
@@ -370,8 +361,6 @@ struct writer *writer_new(struct log_dir *dir)
 
 void writer_stop(struct writer *w)
 {
-    if (w == NULL)
-        return;
     mutex_lock(&w->lock);
     w->stopping = true;
     bool started = w->started;
@@ -383,7 +372,7 @@ void writer_stop(struct writer *w)
 
 bool writer_close(struct writer *w)
 {
-    if (w == NULL || !w->started || atomic_load(&w->dir->failed))
+    if (!w->started || atomic_load(&w->dir->failed))
         return true; /* a failed folder gets no marker of a clean stop */
     struct journal_place place = writer_place(w->dir);
     /* A journal that could not be begun may have left its file or its note. */
@@ -397,8 +386,6 @@ bool writer_close(struct writer *w)
 
 void writer_free(struct writer *w)
 {
-    if (w == NULL)
-        return;
     journal_free(w->journal);
     vec_deinit(&w->taken);
     rest_deinit(&w->rest);

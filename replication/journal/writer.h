@@ -16,7 +16,7 @@ struct writer;
 /* The place of a log folder's journal. */
 struct journal_place writer_place(struct log_dir *dir);
 
-/* Returns NULL if journals are switched off. The other functions accept that. */
+/* If journals are switched off, it takes no flush. */
 struct writer *writer_new(struct log_dir *dir);
 /* Ends the thread when the waiting flushes are done. Later ones go to the flush threads. */
 void writer_stop(struct writer *w);

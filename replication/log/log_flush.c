@@ -139,21 +139,13 @@ static enum error_code end_start(struct log *log, const struct log_flush *flush)
     return ERR_NONE;
 }
 
-/* If a segment was truncated while its indexes were synced, it may have been marked as indexed
- * after the truncation. Its indexes have to be synced again. */
-static void forget_indexed(struct log_flush *flush)
-{
-    for (int i = 0; i < flush->segments_count; i++) {
-        struct segment *seg = flush->segments[i];
-        atomic_store(&seg->indexed, false);
-    }
-}
-
 enum error_code log_flush_end(struct log *log, struct log_flush *flush, int sync_error)
 {
-    if (flush->truncations != log->truncations)
-        forget_indexed(flush);
-    else if (sync_error == 0 && flush->segments_count > 0)
+    bool cut = flush->truncations != log->truncations;
+    /* The sync may have marked a segment as indexed after the truncation changed its indexes. */
+    for (int i = 0; cut && i < flush->segments_count; i++)
+        atomic_store(&((struct segment *)flush->segments[i])->indexed, false);
+    if (!cut && sync_error == 0 && flush->segments_count > 0)
         ((struct segment *)flush->segments[flush->segments_count - 1])->flushed_size =
             flush->end_position;
     log_flush_drop(flush);
@@ -168,7 +160,7 @@ enum error_code log_flush_end(struct log *log, struct log_flush *flush, int sync
         return ERR_KAFKA_STORAGE_ERROR;
     log->fresh = log->fresh && !flush->first;
     log->epochs_synced = flush->epochs_put;
-    if (flush->truncations == log->truncations && flush->end_offset > log->flushed_end_offset) {
+    if (!cut && flush->end_offset > log->flushed_end_offset) {
         log_note_flushed(log, flush->end_offset);
         forget_truncation(log);
     }

@@ -108,40 +108,32 @@ static int piece_write(struct segment *seg, struct held_piece *piece) HOLDS(seg-
     return err;
 }
 
-int held_write(struct segment *seg)
+static int piece_settle(struct segment *seg, bool writes, bool ends)
 {
     if (atomic_load(&seg->held) == NULL)
         return 0;
     mutex_lock(&seg->lock);
-    int err = piece_write(seg, seg->held);
+    int err = writes ? piece_write(seg, seg->held) : 0;
+    struct held_piece *ended = ends && err == 0 ? atomic_exchange(&seg->held, NULL) : NULL;
     mutex_unlock(&seg->lock);
+    if (ended != NULL) {
+        piece_unref(ended);
+        segment_release(seg);
+    }
     return err;
 }
 
-static void piece_leave(struct segment *seg, struct held_piece *piece)
+int held_write(struct segment *seg)
 {
-    if (piece == NULL)
-        return;
-    piece_unref(piece);
-    segment_release(seg);
+    return piece_settle(seg, true, false);
 }
 
 int held_end(struct segment *seg)
 {
-    if (atomic_load(&seg->held) == NULL)
-        return 0;
-    mutex_lock(&seg->lock);
-    int err = piece_write(seg, seg->held);
-    struct held_piece *piece = err == 0 ? atomic_exchange(&seg->held, NULL) : NULL;
-    mutex_unlock(&seg->lock);
-    piece_leave(seg, piece);
-    return err;
+    return piece_settle(seg, true, true);
 }
 
 void held_drop(struct segment *seg)
 {
-    mutex_lock(&seg->lock);
-    struct held_piece *piece = atomic_exchange(&seg->held, NULL);
-    mutex_unlock(&seg->lock);
-    piece_leave(seg, piece);
+    (void)piece_settle(seg, false, true);
 }

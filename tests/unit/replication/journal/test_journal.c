@@ -321,7 +321,7 @@ static void only_a_drain_in_a_hurry_writes_ahead_and_each_syncs_all(void **state
             struct segment *seg = segment_new(&fs, folders[threads - 1], i);
             assert_int_equal(segment_create(seg), 0);
             assert_int_equal(segment_write(seg, (const uint8_t *)"x", 1, &cut_error), 0);
-            vec_push(&drain.segments, seg);
+            vec_push(&drain.segments, (struct drained){.seg = seg});
         }
         assert_int_equal(drain_await(&drain, threads), 0);
         drain_drop(&drain);
