@@ -2,9 +2,13 @@
 import contextlib
 import time
 
+import pytest
+
 import txn
-from millrace_cluster import until
+from millrace_cluster import Cluster, until
 from raw import groups
+
+UNKNOWN_MEMBER = 25
 
 
 def on_another_node_than(cluster, topic, node):
@@ -142,3 +146,35 @@ def test_a_kept_connection_ends_a_new_transaction_after_the_coordinator_was_away
         producer = next(p for p in producers if is_here(p.txn_id))
         succeed(lambda: producer.add(topic))
         assert producer.end(commit=True) == 0
+
+
+@pytest.fixture
+def fresh(tmp_path):
+    with Cluster(tmp_path, group_initial_rebalance_delay_ms=0, auto_balance="false") as nodes:
+        yield nodes.up(3)
+        assert not nodes.faults()
+
+
+def test_offsets_that_wait_for_the_last_transaction_are_refused_once_their_member_is_gone(
+        fresh, name):
+    """Otherwise they could count after the next owner has asked where to begin."""
+    topic = fresh.create_topic(name, 3, 1, min_insync_replicas="1")
+    coordinator = txn.coordinator(fresh, name)
+    partition, leader = next((p, found.leader) for p, found in fresh.seen_by(1, topic).items()
+                             if found.leader not in (coordinator, fresh.controller()))
+    with txn.Raw(fresh, name) as producer, fresh.connect(coordinator) as conn:
+        succeed(lambda: producer.produce(topic, b"first", partition, version=12).error)
+        fresh.stop(leader)  # it has the only replica, so the marker is never written
+        assert producer.end(commit=True, version=5) == 0
+
+        def is_refused():
+            joined = groups.join_fully(conn, name)
+            assert groups.sync_group(conn, name, joined.generation, joined.member).error == 0
+
+            def leave():
+                groups.offset_commit(conn, name, topic, 0, joined.generation, joined.member)
+                groups.leave_group(conn, name, joined.member)  # one round of the quorum later
+            return producer.commit_offset_first(producer.conn, name, topic, 1, meanwhile=leave,
+                                                member=(joined.generation, joined.member)) \
+                == UNKNOWN_MEMBER
+        until(is_refused, what="a refusal")

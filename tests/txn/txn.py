@@ -131,13 +131,17 @@ class Raw:
             r.i32()
             return r.array(lambda: (r.string(), r.array(lambda: (r.i32(), r.i16()))))[0][1][0][1]
 
-    def commit_offset_first(self, conn, group, topic, offset):
-        """Uses version 5, which also begins the transaction. `conn` is to the group coordinator."""
+    def commit_offset_first(self, conn, group, topic, offset, member=(-1, ""), meanwhile=None):
+        """Uses version 5, which also begins the transaction. `conn` is to the group coordinator.
+        `member` is a generation and a member id. `meanwhile` runs before the answer is read."""
         w = Writer(True).string(self.txn_id).string(group).i64(self.id).i16(self.epoch)
-        w.i32(-1).string("").string(None)
+        w.i32(member[0]).string(member[1]).string(None)
         w.array([topic], lambda t: w.string(t).array(
             [0], lambda p: w.i32(p).i64(offset).i32(-1).string("").tags()).tags())
-        r = conn.call(TXN_COMMIT, 5, w.tags().done())
+        sent = conn.send(TXN_COMMIT, 5, w.tags().done())
+        if meanwhile:
+            meanwhile()
+        r = conn.receive(TXN_COMMIT, 5, sent)
         r.i32()
         return r.array(lambda: (r.string(), r.array(lambda: (r.i32(), r.i16(), r.tags())),
                                 r.tags()))[0][1][0][1]

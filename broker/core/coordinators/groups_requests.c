@@ -3,7 +3,6 @@
  * and passes the event to the group's state machine.
  */
 #include "broker/core/coordinators/group_kind.h"
-#include "broker/core/coordinators/txns.h"
 
 #include <stdlib.h>
 
@@ -372,8 +371,8 @@ void groups_commit_txn(struct groups *gs, struct request *req, const struct grou
     if (submit) {
         c->commit.slot = slot->number;
         c->commit.slot_epoch = slot->epoch;
-        txns_submit(req, COMMAND(commit_txn_offsets, c), COMMIT_MS, commit_done,
-                    commit_wait_new(req, slot, c->commit.group, done));
+        request_submit(req, COMMAND(commit_txn_offsets, c), COMMIT_MS, commit_done,
+                       commit_wait_new(req, slot, c->commit.group, done));
     }
     mutex_unlock(&slot->lock);
     if (!submit)

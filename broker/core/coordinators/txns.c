@@ -188,11 +188,16 @@ struct beginning {
 
 static void begin(struct request *req, struct beginning *b) ON(NET);
 
+bool txns_try_again(enum error_code err, int *attempts)
+{
+    return err == ERR_CONCURRENT_TRANSACTIONS && ++*attempts < BEGIN_ATTEMPTS_MAX;
+}
+
 static void begun(struct request *req, void *arg, enum error_code err, struct slice value)
 {
     thread_assert(&NET);
     struct beginning *b = arg;
-    if (err == ERR_CONCURRENT_TRANSACTIONS && ++b->attempts < BEGIN_ATTEMPTS_MAX)
+    if (txns_try_again(err, &b->attempts))
         begin(req, b);
     else
         b->done(req, b->arg, err, value);

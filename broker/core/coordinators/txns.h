@@ -61,6 +61,8 @@ void txns_await_end(struct txns *ts, struct request *req, struct slice id,
  * command fails with CONCURRENT_TRANSACTIONS, and is submitted again a limited number of times. */
 void txns_submit(struct request *req, struct buffer *command, int64_t timeout_ms,
                  request_submitted *done, void *arg) ON(NET);
+/* That rule, for a caller that has to check something before each attempt. It counts *attempts. */
+bool txns_try_again(enum error_code err, int *attempts);
 
 /* Returns the error code for a client, for an error of the quorum. `fencing_known` says whether
  * this version of the request has PRODUCER_FENCED. */

@@ -12,6 +12,13 @@
 #define VERSION_ADDS     5
 #define VERSION_TOPIC_ID 6
 
+struct commit {
+    struct offsets_asked *all;
+    struct group_committer who;
+    struct commit_txn_offsets command;
+    int attempts;
+};
+
 static enum error_code error_of(enum error_code err)
 {
     if (err == ERR_PRODUCER_FENCED)
@@ -26,7 +33,13 @@ static void committed(struct request *req, void *arg, enum error_code err, struc
 {
     (void)arg, (void)value;
     thread_assert(&NET);
-    offsets_asked_answer(req->state, error_of(err));
+    struct commit *c = req->state;
+    /* The group is asked again, because the partitions may have another owner by now. */
+    if (txns_try_again(err, &c->attempts)) {
+        groups_commit_txn(req->node->groups, req, &c->who, &c->command, committed);
+        return;
+    }
+    offsets_asked_answer(c->all, error_of(err));
     request_reply(req);
 }
 
@@ -53,18 +66,19 @@ HANDLER(txn_offset_commit)
         request_reply(req);
         return;
     }
-    req->state = all;
-    struct commit_txn_offsets c = {
+    struct commit *c = req->state = arena_need(&req->arena, sizeof(*c));
+    *c = (struct commit){.all = all};
+    c->command = (struct commit_txn_offsets){
         .producer = producer,
         .add = req->header.api_version >= VERSION_ADDS,
         .now_ms = rules.now_ms,
         .commit = {.group = in->group_id, .offsets = all->right, .offsets_count = all->count},
     };
-    struct group_committer who = {
+    c->who = (struct group_committer){
         .member_id = in->member_id,
         .instance_id = in->group_instance_id,
         .generation = in->generation_id_or_member_epoch,
         .modern = true,
     };
-    groups_commit_txn(req->node->groups, req, &who, &c, committed);
+    groups_commit_txn(req->node->groups, req, &c->who, &c->command, committed);
 }
