@@ -84,7 +84,7 @@ bool partition_mirror_can_recognize(struct partition *p);
 /* Whether the source's answer to a Fetch of this log's last offset may be from the same log. */
 bool partition_mirror_recognizes(struct partition *p, const struct fetched *answer);
 
-/* --- For partition.c --- */
+/* --- For partition.c and partition_follower.c --- */
 
 struct mirror_lasting {
     int64_t offset;
