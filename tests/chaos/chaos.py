@@ -165,8 +165,12 @@ class Round:
         return wrong
 
     def _check_copies(self, records, copies):
-        return [*checker.copied_once(records, copies), *checker.producer_order(copies),
-                *checker.all_still_there(self.copied.seen, copies), *self.copy.wrong]
+        wrong = [*self.copy.wrong, *checker.copied_once(records, copies),
+                 *checker.producer_order(copies),
+                 *checker.all_still_there(self.copied.seen, copies)]
+        if wrong:
+            print(*self.copy.steps, sep="\n")
+        return wrong
 
     def _check_one(self):
         lag_s = int(self.cluster.settings["replica.lag.time.max.ms"]) / 1000
@@ -186,7 +190,7 @@ class Round:
               f"{self.one.lost} lost; "
               f"transactions: {copy.committed} committed, {copy.aborted} aborted, {copy.fenced} "
               f"fenced, {len(copy.failures)} failed, {copy.stuck} stuck, "
-              f"jumps back: {copy.jumps}; "
+              f"{copy.resets} resets by librdkafka; "
               f"queue: {self.workers.summary()}; "
               f"churn: {dict(self.churn.done)}; "
               f"operators: {dict(self.operators.done) if self.operators else 'none'}; "

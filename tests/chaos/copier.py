@@ -5,19 +5,20 @@ in the middle of a transaction and then try to commit it.
 librdkafka may hang in send_offsets_to_transaction() after the group coordinator has gone away. A
 copier that is stuck for long is replaced by one with the same transactional id.
 
-librdkafka may also go back by itself. For a partition without a committed offset it asks for the
-beginning. If a seek comes before the answer, it asks again later, and goes to the beginning then.
-A copier reports such a jump and seeks again. Any other jump back may be a broker's fault, so its
-records are copied and the check finds them twice."""
+librdkafka also takes UNSTABLE_OFFSET_COMMIT for "no offset" if its assignment changes while it
+asks, and then follows auto.offset.reset. So the group begins with offsets, and a reset is an error.
+After that one a copier subscribes again. Any other reset is a finding."""
 import collections
+import contextlib
 import random
 import threading
 import time
 
-from confluent_kafka import Consumer, KafkaError, KafkaException, Producer
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
 from members import CLASSIC, MODERN, stands_still
-from millrace_cluster import SLOWER
+from millrace_cluster import SLOWER, until
+from workloads import PARTITIONS
 
 TRANSACTION_S = 0.2  # how long records are collected for one transaction
 TIMEOUT_MS = 10000
@@ -36,16 +37,21 @@ class Copier(threading.Thread):
         self.producer, self.disturbed, self.told = None, False, collections.Counter()
         self.number, self.moved_s = number, time.monotonic()
         self.next = {}  # by partition: the offset that should come next, since the assignment
-        self.unsure = set()  # partitions with a seek while they had no committed offset
         self.done = {}  # by partition: the last offset that this copier has committed
         self.consumer = Consumer({
             **copy.common, "group.id": copy.group, "enable.auto.commit": False,
-            "auto.offset.reset": "earliest", "max.poll.interval.ms": 10000 * SLOWER,
+            "auto.offset.reset": "error", "max.poll.interval.ms": 10000 * SLOWER,
             "isolation.level": "read_committed",
             **({**MODERN, **SHORT_BACKOFF} if copy.modern else CLASSIC)})
 
     def _subscribe(self):
-        self.consumer.subscribe([self.copy.source], on_revoke=self._on_revoke)
+        self.consumer.subscribe([self.copy.source], on_revoke=self._on_revoke,
+                                on_assign=lambda _, given: self._step("got", given))
+
+    def _step(self, what, partitions=()):
+        where = (f"{p.partition}/{p.offset}" if p.offset >= 0 else str(p.partition)
+                 for p in partitions)
+        self.copy.steps.append(" ".join((f"{time.time() % 1000:.2f}", self.id, what, *where)))
 
     def run(self):
         self._subscribe()
@@ -62,20 +68,26 @@ class Copier(threading.Thread):
 
     def _on_revoke(self, _consumer, partitions):
         self.disturbed = True
+        self._step("lost", partitions)
         for p in partitions:
             self.next.pop(p.partition, None)
-            self.unsure.discard(p.partition)
 
     def _note(self, message):
         partition, offset = message.partition(), message.offset()
-        expected = self.next.get(partition, 0)
-        if offset < expected:
-            own = partition in self.unsure and offset == 0
-            self.copy.jumps.append(f"{self.id} went from {partition}/{expected} to {offset}, "
-                                   + ("by librdkafka's own seek" if own else "for no known reason"))
-            self.unsure.discard(partition)
-            self.disturbed = self.disturbed or own
+        if offset != self.next.get(partition):
+            self._step(f"begins at {partition}/{offset}")
         self.next[partition] = offset + 1
+
+    def _note_error(self, error):
+        self.told[str(error)] += 1
+        reset = error.code() == KafkaError._AUTO_OFFSET_RESET
+        if reset and "no previously committed offset" not in error.str():
+            self.copy.wrong.append(f"{self.id} lost its position: {error}")
+        if reset or stands_still(error):
+            self._step(f"subscribes again after {error.name()}")
+            self.copy.resets += reset
+            self.consumer.unsubscribe()
+            self._subscribe()
 
     def _producer(self):
         made = Producer({**self.copy.common, "transactional.id": self.id,
@@ -96,10 +108,7 @@ class Copier(threading.Thread):
                     self._note(m)
                     messages.append(m)
                 else:
-                    self.told[str(m.error())] += 1
-                    if stands_still(m.error()):
-                        self.consumer.unsubscribe()
-                        self._subscribe()
+                    self._note_error(m.error())
         if self.disturbed:  # the new owner of the partitions starts at the committed offsets
             self._rewind()
             return
@@ -109,6 +118,7 @@ class Copier(threading.Thread):
         for m in messages:
             self.producer.produce(self.copy.target, m.value(), m.key(), partition=m.partition())
         offsets = [p for p in self.consumer.position(self.consumer.assignment()) if p.offset >= 0]
+        self._step(f"sends {len(messages)} records, up to", offsets)
         self.producer.send_offsets_to_transaction(offsets, self.consumer.consumer_group_metadata(),
                                                   10)
         if self.random.random() < REPLACED:
@@ -126,6 +136,7 @@ class Copier(threading.Thread):
             try:
                 self.producer.commit_transaction(10)
                 self.copy.committed += 1
+                self._step("committed")
                 return
             except KafkaException as failed:
                 if not failed.args[0].retriable() or self.copy.stopping.is_set():
@@ -159,25 +170,26 @@ class Copier(threading.Thread):
         while not self.copy.stopping.is_set():
             try:
                 mine = self.consumer.assignment()
-                for p in self.consumer.committed(mine, 5) if mine else ():
+                committed = self.consumer.committed(mine, 5) if mine else ()
+                self._step("goes back to", committed)
+                for p in committed:
                     if p.error is not None:  # an open transaction holds the offset; do not use 0
                         raise KafkaException(p.error)
                     self._seek(p)
                 return
-            except KafkaException as failed:
-                if failed.args[0].code() == KafkaError._STATE:
-                    return  # the partition was revoked; its new owner starts at the commit
+            except KafkaException:
                 time.sleep(0.05)
 
     def _seek(self, committed):
         partition, done = committed.partition, self.done.get(committed.partition, 0)
-        if committed.offset < 0:
-            self.unsure.add(partition)
-        committed.offset = max(committed.offset, 0)
         if committed.offset < done:
             self.copy.wrong.append(f"{self.id} committed {partition}/{done}, and the broker later "
                                    f"said {committed.offset}")
-        self.consumer.seek(committed)
+        try:
+            self.consumer.seek(committed)
+        except KafkaException as failed:
+            if failed.args[0].code() != KafkaError._STATE:  # not being read, so not ahead
+                raise
         self.next[partition] = committed.offset
 
 
@@ -190,10 +202,22 @@ class Copy(threading.Thread):
         self.common = {"bootstrap.servers": bootstrap, "log_level": 0, "socket.timeout.ms": 3000,
                        "reconnect.backoff.ms": 20, "reconnect.backoff.max.ms": 200,
                        "topic.metadata.refresh.interval.ms": 1000}
-        self.committed = self.aborted = self.fenced = self.stuck = 0
-        self.wrong, self.failures, self.jumps = [], [], []
+        self.committed = self.aborted = self.fenced = self.stuck = self.resets = 0
+        self.wrong, self.failures, self.steps = [], [], []
         self.stopping = threading.Event()
+        self._commit_beginning()
         self.members = [Copier(self, n) for n in range(members)]
+
+    def _commit_beginning(self):
+        first = Consumer({**self.common, "group.id": self.group})
+        offsets = [TopicPartition(self.source, p, 0) for p in range(PARTITIONS)]
+
+        def commit():
+            with contextlib.suppress(KafkaException):
+                return not any(p.error for p in first.commit(offsets=offsets, asynchronous=False))
+            return False
+        until(commit, what="the copiers' first offsets")
+        first.close()
 
     def run(self):
         for member in self.members:

@@ -12,8 +12,8 @@ END_S = 60
 
 
 class JavaCopy:
-    stuck = 0
-    members = jumps = ()
+    stuck = resets = 0
+    members = steps = ()
 
     def __init__(self, bootstrap, source, target, seed, modern=False):
         settings = {**(MODERN if modern else CLASSIC), "max.poll.interval.ms": 10000 * SLOWER,
