@@ -60,6 +60,7 @@ def background(here, *words, node=None):
             process.said = process.communicate(timeout=120 * SLOWER)[0]
         finally:
             process.kill()
+            print(process.said if process.stdout.closed else process.stdout.read())
 
 
 def test_each_mistake_gets_one_message_and_changes_nothing(here, source):
@@ -336,6 +337,7 @@ def test_a_batch_does_not_overtake_a_first_one_that_the_promotion_has_refused(he
             return sent.result() == NOT_ENOUGH_REPLICAS
         with background(here, "promote", "first", "--yes", "--timeout", 60000 * SLOWER,
                         node=leader):
+            until(lambda: set(here.states("first").values()) == {"closing"})  # it has compared
             until(is_refused)
             producer.commit_transaction(30)
         assert send(1) == NOT_LEADER
