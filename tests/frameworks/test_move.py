@@ -2,6 +2,7 @@
 import collections
 import concurrent.futures
 import contextlib
+import json
 import os
 import re
 import shutil
@@ -21,6 +22,7 @@ from raw import api
 from test_connect import SINK, SOURCE
 from test_streams import Lines, counts
 
+EARLIEST = -2
 KAFKA_NODES = int(os.environ.get("MILLRACE_KAFKA_NODES", "1"))
 IS_LONG = KAFKA_NODES > 1 or moves.is_kafka_wanted()
 
@@ -165,6 +167,19 @@ def kill_kafka_leader(kafka, cluster, apps):
     until(kafka_is_in_sync, 120, "Kafka's replicas")
 
 
+def purged_by_streams(here, file):
+    """Streams has deleted records here that Kafka still has. Returns a file for `--after`."""
+    topic = next(name for name in here.states("old") if name.endswith("-repartition"))
+
+    def line(partition):
+        with here.cluster.connect(here.cluster.leader(topic, partition)) as conn:
+            start = api.list_offsets(conn, topic, EARLIEST, partition=partition)
+        return start.error == 0 and json.dumps(
+            {"topic": topic, "partition": partition, "equal_to": start.offset})
+    file.write_text("\n".join(until(lambda p=p: line(p)) for p in here.cluster.seen_by(1, topic)))
+    return file
+
+
 def test_a_move_under_load_and_back_with_a_node_killed_in_each_state(kafka, make_cluster, tmp_path):
     here = moves.Target(make_cluster, tmp_path, kafka)
     cluster = here.cluster
@@ -226,7 +241,7 @@ def test_a_move_under_load_and_back_with_a_node_killed_in_each_state(kafka, make
         apps.stop_consumers(here)
         with controller_killed():
             follow("Go back to Kafka")
-        here.mirror("verify", "old")
+        here.mirror("verify", "old", "--after", purged_by_streams(here, tmp_path / "purged"))
         follow("Finish")
         apps.start_consumers(kafka)
         apps.start_producers(kafka)
