@@ -234,7 +234,9 @@ static enum error_code check_consumer_commit(const struct groups *gs, const stru
                                  .epoch = who->generation,
                                  .modern = who->modern,
                                  .partitions = partitions.items,
-                                 .partitions_count = partitions.count};
+                                 .partitions_count = partitions.count,
+                                 .in_transaction = who->in_transaction,
+                                 .img = img};
     enum error_code err = group_consumer_check_commit(g->consumer, &in);
     partition_set_deinit(&partitions);
     image_unref(img);

@@ -102,7 +102,8 @@ static enum error_code check_commit(const void *state, const struct image *img,
                                     const struct commit_offsets *c)
 {
     (void)img;
-    return streams_group_check_commit(state, who->member_id, who->generation, who->modern, c);
+    return streams_group_check_commit(state, who->member_id, who->generation, who->modern,
+                                      who->in_transaction, c);
 }
 
 static enum error_code check_fetch(const void *state, struct slice member_id, int32_t epoch)

@@ -190,9 +190,15 @@ struct consumer_commit {
     bool modern;   /* the version of the request has member epochs */
     const struct set_partition *partitions;
     size_t partitions_count;
+    bool in_transaction;
+    const struct image *img; /* for a transaction */
 };
 /* Checks whether these offsets may be committed. A member that does not know its newest epoch yet
- * may still commit for partitions that it had in its older epoch and still has (KIP-1251). */
+ * may still commit for partitions that it had in its older epoch and still has (KIP-1251).
+ *
+ * The newest epoch does not prove that it has them. A client may report a partition as given up
+ * before its application has taken it, and read it afterwards. So in a transaction, it has to own
+ * each partition of the topics that it subscribes to. */
 enum error_code group_consumer_check_commit(const struct group_consumer *g,
                                             const struct consumer_commit *in) MUST_CHECK;
 /* Checks whether the member may fetch offsets. A null id with epoch -1 is allowed for any

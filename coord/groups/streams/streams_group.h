@@ -138,9 +138,10 @@ void streams_group_revive(struct streams_group *g, int64_t now_ms);
 
 struct commit_offsets;
 /* A member that does not know its newest epoch yet may still commit for active tasks that it had in
- * its older epoch and still has. `modern`: the request's version has member epochs. */
+ * its older epoch and still has. `modern`: the request's version has member epochs. A transaction
+ * needs the task in any epoch, as in group_consumer_check_commit(). */
 enum error_code streams_group_check_commit(const struct streams_group *g, struct slice member_id,
-                                           int32_t epoch, bool modern,
+                                           int32_t epoch, bool modern, bool in_transaction,
                                            const struct commit_offsets *c) MUST_CHECK;
 /* A null id with epoch -1 is allowed for any client. */
 enum error_code streams_group_check_fetch(const struct streams_group *g, struct slice member_id,

@@ -1,11 +1,13 @@
 """Consumer protocol groups whose coordinator dies (C57): what members were told stays valid."""
 import pytest
 
+import messages
 from millrace_cluster import until
-from raw import consumer_groups
+from raw import api, consumer_groups
 from raw.consumer_groups import Member
 
 MOVED = (14, 15, 16)  # coordinator is loading, not available, or another node
+ILLEGAL_GENERATION = 22
 
 
 @pytest.fixture(scope="module")
@@ -48,6 +50,33 @@ def settle(cluster, group, members):
         assert sum(map(len, owned)) == len(set().union(*owned)), "a partition of two members"
         return describe(cluster, group)[0] == "Stable"
     until(stable, what="a stable group")
+
+
+def test_a_transaction_commits_no_offset_of_a_partition_that_another_member_has(shared):
+    """After a failed heartbeat, librdkafka reports what its application has taken, which may be
+    nothing yet. The application still gets the earlier assignment, with the newest epoch."""
+    topic, other, group = shared.create_topic("owners", 2), shared.create_topic("unread"), "owners"
+    one, two = members_of(shared, group, topic, 2)
+    until(lambda: one.join().error == 0 and len(one.partitions()) == 2)
+    until(lambda: two.join().error == 0)
+    assert one.beat().error == 0  # it is told to give one up
+    (_, kept), = one.partitions()
+    with coordinator(shared, group) as conn:
+        producer = api.init_producer_id(conn, 4, group, 60000)
+
+        def commit(name, partition):
+            offset = {"partition_index": partition, "committed_offset": 1}
+            return messages.ask(
+                conn, "TxnOffsetCommit", 5, transactional_id=group, group_id=group,
+                producer_id=producer.id, producer_epoch=producer.epoch, member_id=one.name,
+                generation_id_or_member_epoch=one.epoch,
+                topics=[{"name": name, "partitions": [offset]}]
+            )["topics"][0]["partitions"][0]["error_code"]
+        assert commit(topic, 1 - kept) == 0
+        assert one.beat(owned=[]).error == 0
+        assert beat(two).error == 0 and len(two.partitions()) == 1
+        assert commit(topic, 1 - kept) == ILLEGAL_GENERATION
+        assert commit(topic, kept) == commit(other, 0) == 0
 
 
 def test_c57_members_epochs_and_assignments_outlive_their_coordinator(shared):
