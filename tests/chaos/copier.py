@@ -7,16 +7,18 @@ copier that is stuck for long is replaced by one with the same transactional id.
 
 librdkafka also takes UNSTABLE_OFFSET_COMMIT for "no offset" if its assignment changes while it
 asks, and then follows auto.offset.reset. So the group begins with offsets, and a reset is an error.
-After that one a copier subscribes again. Any other reset is a finding."""
+After that one a copier subscribes again. Any other reset is a finding, and so is an offset that
+the broker itself no longer shows (Watch)."""
 import collections
 import contextlib
 import random
 import threading
 import time
+import types
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
-from members import CLASSIC, MODERN, stands_still
+from members import CLASSIC, MODERN, Watch, stands_still
 from millrace_cluster import SLOWER, until
 from workloads import PARTITIONS
 
@@ -206,6 +208,9 @@ class Copy(threading.Thread):
         self.wrong, self.failures, self.steps = [], [], []
         self.stopping = threading.Event()
         self._commit_beginning()
+        self.watch = Watch(types.SimpleNamespace(
+            name=self.group, bootstrap=bootstrap, stopping=self.stopping, lock=threading.Lock(),
+            acknowledged={}), {source: list(range(PARTITIONS))})
         self.members = [Copier(self, n) for n in range(members)]
 
     def _commit_beginning(self):
@@ -220,6 +225,7 @@ class Copy(threading.Thread):
         first.close()
 
     def run(self):
+        self.watch.start()
         for member in self.members:
             member.start()
         while not self.stopping.wait(1):
@@ -230,6 +236,7 @@ class Copy(threading.Thread):
                     self.members[i].start()
         for member in self.members:
             member.join(STUCK_S)
+        self.wrong += [f"the copiers' offsets went back: {w}" for w in self.watch.wrong]
 
     def __enter__(self):
         self.start()

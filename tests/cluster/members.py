@@ -96,9 +96,10 @@ class Watch(threading.Thread):
     """Polls the committed offsets. None may go back, or be lower than a commit that was
     acknowledged before the request."""
 
-    def __init__(self, group):
+    def __init__(self, group, topics=None):
+        """All partitions in `topics` must have an offset."""
         super().__init__(name="watch", daemon=True)
-        self.group = group
+        self.group, self.topics = group, topics
         self.answers, self.wrong = 0, []
 
     def run(self):
@@ -116,7 +117,7 @@ class Watch(threading.Thread):
         """Returns {partition: offset}, or {} if no coordinator answers now."""
         try:
             with self._coordinator() as conn:
-                found = groups.offset_fetch(conn, self.group.name, None)
+                found = groups.offset_fetch(conn, self.group.name, self.topics)
         except (OSError, Closed, TypeError):  # TypeError: an error in place of the topics
             return {}
         if any(p.error for p in found.values()):
