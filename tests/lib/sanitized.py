@@ -24,7 +24,9 @@ LEFT_OUT = re.compile(
     "replication_(every_bit|opening|comparison|tier_index|compact|share_partition|ranges)|"
     "coord_(balance|database|database_faults|metadata_random|group_.*|streams_.*))")
 # A node that finds itself in the wrong cluster exits at once, without joining its threads.
-NODES = {**ENVIRONMENT, "tsan": ENVIRONMENT["tsan"] + ":report_thread_leaks=0"}
+# Some tests preload a library, for a wrong clock or a slow disk.
+NODES = {"asan": ENVIRONMENT["asan"].replace("=", "=verify_asan_link_order=0:", 1),
+         "tsan": ENVIRONMENT["tsan"] + ":report_thread_leaks=0"}
 FOLDERS = ("cluster", "txn", "power")
 # Log and replication tests have priority. Each takes half of the machine, or all of it.
 IN_CI = {"asan": ("cluster/abuse", "cluster/compaction", "cluster/recovery",
