@@ -21,6 +21,7 @@ struct compare_order {
     int32_t topics_count;
     struct slice accepted; /* besides what the mirror's settings accept */
     struct slice user;     /* of the mirror at the source, who needs no password here */
+    bool is_open;          /* this cluster checks neither logins nor ACLs */
     int64_t patience_ms;   /* how long the mirror may take to copy a change */
     /* They were copied just now. So a right that only this cluster has, or an offset that is ahead,
      * was set here, and is only listed. */

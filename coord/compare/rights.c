@@ -146,6 +146,10 @@ static bool users_read(struct look *l, enum compare_side side, struct map *facts
     struct describe_user_scram_credentials_request all = {.users_count = 0};
     struct compare_question q = {side, COMPARE_ANY_BROKER, API_DESCRIBE_USER_SCRAM_CREDENTIALS, 0,
                                  &all};
+    if (l->order->is_open) {
+        look_note(l, "Not compared, because this cluster has no logins or ACLs: users.");
+        return false;
+    }
     const struct describe_user_scram_credentials_response *out = look_ask(l, q, "SCRAM users");
     if (out != NULL && out->error_code == ERR_CLUSTER_AUTHORIZATION_FAILED &&
         names_have(scope_setting(l->scope, "without"), SLICE("acls"))) {

@@ -106,6 +106,15 @@ static void rest_freshen(struct mirror_task *task, struct compare_order *order)
     task->findings.count = said;
 }
 
+static bool is_open(const struct config *c)
+{
+    FOR_EACH (l, c->listeners, c->listeners_count)
+        if (l->security_protocol == SECURITY_SASL_PLAINTEXT ||
+            l->security_protocol == SECURITY_SASL_SSL)
+            return false;
+    return config_text(c, CONFIG_AUTHORIZER) == NULL;
+}
+
 /* The task must have asked its source before, so that it knows its user. */
 static struct mirror_finding *compare(struct mirror_task *task,
                                       const struct alter_mirror_request *in, int32_t *count)
@@ -117,6 +126,7 @@ static struct mirror_finding *compare(struct mirror_task *task,
                                   .topics_count = in->topics_count,
                                   .accepted = differences_accepted_by(in),
                                   .user = arena_text(&task->arena, task->user),
+                                  .is_open = is_open(task->parts->config),
                                   .patience_ms = PATIENCE_MS,
                                   .ask = ask,
                                   .get = get,

@@ -65,17 +65,20 @@ def sides(make_cluster, relay):
 @pytest.mark.parametrize("hidden, note", [
     (SCRAM_USERS, "does not name its SCRAM users"), (LOG_DIRS, "does not name the size"),
     (None, "lack a password here (1): ann")], ids=["users", "sizes", "null-list"])
-def test_a_question_that_only_informs_stops_no_move(sides, relay, hidden, note):
+def test_a_question_that_only_informs_stops_no_move(sides, make_cluster, relay, hidden, note):
     source, here, address = sides
     source.set_password("ann", "hers")
     assert source.send("orders", ["a"]) == []
     relay.hidden = hidden
     assert note in here.run("mirror", "check", "old", "--source", address)
-    here.run("mirror", "create", "old", "--source", address)
-    until(lambda: here.partitions("orders") and here.values("orders") == ["a"])
+    guarded = moves.Side(make_cluster(1, **moves.GUARDED))
+    for side in here, guarded:
+        side.run("mirror", "create", "old", "--source", address)
+        until(lambda side=side: side.partitions("orders") and side.values("orders") == ["a"])
+    assert "has no logins or ACLs: users" in here.run("mirror", "verify", "old")
     name = "users:unseen" if hidden == SCRAM_USERS else "users:ann"
-    assert name in here.run("mirror", "verify", "old", status=1)
-    here.run("mirror", "verify", "old", "--accept", name)
+    assert name in guarded.run("mirror", "verify", "old", status=1)
+    guarded.run("mirror", "verify", "old", "--accept", name)
 
 
 def test_check_names_the_step_that_needs_a_missing_request(sides, relay):
