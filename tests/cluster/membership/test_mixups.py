@@ -198,6 +198,7 @@ def test_folder_of_another_cluster_stays_outside_both(shared, make_cluster):
 def test_rightful_folder_is_taken_when_other_clusters_have_the_machines_of_former_voters(
         shared, make_cluster):
     other = make_cluster(1)
+    other.create_topic("in-use", replicas=1)  # an empty one stops if node 3 calls it as a voter
     with shared.connect(1) as conn:
         cluster_id = api.describe_cluster(conn).cluster_id
     shared.stop(3)
