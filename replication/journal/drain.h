@@ -29,8 +29,8 @@ struct drain {
 /* Starts threads until `threads` of them work on it. Returns false if none could be started. */
 bool drain_help(struct drain *d, int threads);
 bool drain_is_done(const struct drain *d);
-/* Syncs what is left, with the help of `threads`. 0 or -errno, which is fs_is_full() only if another
- * drain of the same segments may succeed. */
+/* Syncs what is left, with the help of `threads`. 0 or -errno, which is fs_is_full() only if
+ * another drain of the same segments may succeed. */
 int drain_await(struct drain *d, int threads) MUST_CHECK;
 /* Empties a drain that has no threads, without a sync. */
 void drain_drop(struct drain *d);
