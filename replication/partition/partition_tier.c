@@ -69,8 +69,8 @@ int64_t partition_stored_start_offset(const struct partition *p)
     return start_with(p, log_stored_start_offset(p->log));
 }
 
-/* Whether the log has other records than the store where that ends. */
-static bool contradicts(const struct partition *p, const struct partition_tier *head)
+/* Whether the log has noted another epoch than the store where that ends. */
+static bool epochs_differ(const struct partition *p, const struct partition_tier *head)
 {
     int64_t end = head->end_offset;
     if (head->last_epoch < 0 || p->log->epochs_unsure || end <= log_start_offset(p->log) ||
@@ -80,18 +80,47 @@ static bool contradicts(const struct partition *p, const struct partition_tier *
     return own >= 0 && own != head->last_epoch;
 }
 
-bool partition_tier_starts_over(const struct partition *p, const struct partition_state *state)
+static const struct partition_tier *newest_head(const struct partition *p,
+                                                const struct partition_state *state)
 {
-    const struct partition_tier *head =
-        state->tier.version > p->tier.version ? &state->tier : &p->tier;
+    return state->tier.version > p->tier.version ? &state->tier : &p->tier;
+}
+
+bool partition_tier_may_start_over(const struct partition *p, const struct partition_state *state)
+{
+    const struct partition_tier *head = newest_head(p, state);
     bool leads = state->leader == p->node_id;
-    return contradicts(p, head) || (leads && log_end_offset(p->log) < head->end_offset);
+    return epochs_differ(p, head) || (leads && log_end_offset(p->log) < head->end_offset);
+}
+
+static int take_base_offset(void *arg, const struct log_found *found)
+{
+    *(int64_t *)arg = found->header.base_offset;
+    return 1;
+}
+
+/* A log that has copied a gap of compaction notes the epoch of the next batch for all of the gap.
+ * So a later epoch than the store's shows another history only if it has a batch below the store's
+ * end. Returns 1, 0 or -errno. */
+static int must_start_over(struct partition *p, const struct partition_state *state)
+{
+    const struct partition_tier *head = newest_head(p, state);
+    if (!epochs_differ(p, head) || log_epoch_at(p->log, head->end_offset - 1) < head->last_epoch)
+        return partition_tier_may_start_over(p, state);
+    int64_t later_from, base_offset = INT64_MAX;
+    log_epoch_end(p->log, head->last_epoch, &(int32_t){0}, &later_from);
+    later_from = MAX(later_from, log_first_epoch_start(p->log));
+    int found = log_each_header(p->log, later_from, take_base_offset, &base_offset);
+    return found < 0 ? found : base_offset < head->end_offset;
 }
 
 enum error_code tier_apply(struct partition *p, const struct partition_state *state,
                            struct partition_effects *fx)
 {
     const struct partition_tier *head = &state->tier;
+    int starts_over = must_start_over(p, state);
+    if (starts_over < 0)
+        return log_read_error(p->log, "compare with the store", starts_over);
     if (head->version > p->tier.version) {
         if (head->life != p->tier.life)
             p->proof = (struct tier_proof){0};
@@ -108,7 +137,7 @@ enum error_code tier_apply(struct partition *p, const struct partition_state *st
     /* What the store has was committed. After an unclean election, the leader goes on there. */
     bool leads = state->leader == p->node_id;
     enum error_code err = ERR_NONE;
-    if (partition_tier_starts_over(p, state) && !MUTANT(MUTANT_TIER_HISTORY_IGNORED))
+    if (starts_over > 0 && !MUTANT(MUTANT_TIER_HISTORY_IGNORED))
         err = leads ? partition_begin_anew(p, p->tier.end_offset, "store_has_more", fx)
                     : partition_start_over(p, p->tier.end_offset, "store_has_other_records", fx);
     if (err != ERR_NONE)

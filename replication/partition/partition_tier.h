@@ -37,5 +37,5 @@ void partition_tier_raise_start(struct partition *p);
 /* For a follower that got ERR_OFFSET_MOVED_TO_TIERED_STORAGE. Returns where it begins, and appends
  * the producers' state there. So a new replica does not need the store. */
 int64_t partition_tail(const struct partition *p, struct buffer *producers);
-/* Whether partition_apply() would empty the log, because it does not fit the store. */
-bool partition_tier_starts_over(const struct partition *p, const struct partition_state *state);
+/* Whether partition_apply() may empty the log, because it does not fit the store. Reads nothing. */
+bool partition_tier_may_start_over(const struct partition *p, const struct partition_state *state);

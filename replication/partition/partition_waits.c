@@ -9,7 +9,7 @@ bool partition_apply_may_wait(const struct partition *p, const struct partition_
 {
     const struct partition_mirroring *m = &state->mirror;
     int64_t purged = log_purges(p->log).end_offset;
-    if (partition_tier_starts_over(p, state))
+    if (partition_tier_may_start_over(p, state))
         return true;
     if (state->leader_epoch <= p->state.leader_epoch && !p->mirror.unready)
         return false;
