@@ -1,5 +1,7 @@
 /* One node with all threads of replication/, on a simulated disk. See README.md. */
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 #include "proto/base/clock.h"
 #include "proto/base/wakeup.h"
@@ -99,16 +101,35 @@ static void harm(void)
     disk_set_full(w.disk, false);
 }
 
+/* With this id, a start finds the blocks of a journal whose header is torn. 0: none. */
+static int64_t noted_journal(const struct fs *fs)
+{
+    static const char key[] = " journal=";
+    char *text;
+    CHECK(fs_read_text(fs, "data/meta.properties", &text, 4096) == 0);
+    const char *at = strstr(text, key);
+    int64_t id = at != NULL ? strtoll(at + strlen(key), NULL, 10) : 0;
+    free(text);
+    return id;
+}
+
+static int note_nothing(void *arg, int64_t journal_id)
+{
+    (void)arg, (void)journal_id;
+    return 0;
+}
+
 /* A copy of the disk loses its power. */
 static void check_durable(const struct source *sources, int count)
 {
     struct log_config config = log_config_default();
     struct disk *copy = disk_copy(w.disk);
     struct fs fs = disk_fs(copy);
+    struct journal_place place = {.fs = &fs, .dir = "data", .unit = UNIT, .note = note_nothing};
     threads_run_alone(true);
     waiting_allow_begin();
     (void)disk_crash(copy, &w.rng);
-    CHECK(journal_replay(&(struct journal_place){.fs = &fs, .dir = "data", .unit = UNIT}, 0) == 0);
+    CHECK(journal_replay(&place, noted_journal(&fs)) == 0);
     FOR_EACH (s, sources, count) {
         char path[32];
         struct log_peek left = {0};
