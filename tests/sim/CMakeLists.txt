@@ -152,6 +152,8 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_txn 1798141313179              a batch that waited for the metadata finds a failed disk
 #   sim_tier 1798507446910             a torn snapshot is all that knows an idle producer
 #   sim_tier 1798521129185             an intact page is read wrongly twice, and is replaced
+#   sim_flush 1798547838054            a full disk tears the journal's header
+#   sim_flush 1798547838539            a truncation syncs a file whose flush has just failed
 #   sim_quorum 100086                  a node is sent entries that it has only in its snapshot
 #   sim_quorum 100187                  a message ends before the commit index
 #   sim_quorum 1797508981292           a refusal comes after the follower has the entries
@@ -160,7 +162,8 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-1797509775501
              sim_txn-1797510919494 sim_txn-1798140619502 sim_txn-1798141313179 sim_quorum-100086
              sim_quorum-100187 sim_quorum-1797508981292 sim_quorum-1798143568346
-             sim_quorum-1810000002676 sim_tier-1798507446910 sim_tier-1798521129185)
+             sim_quorum-1810000002676 sim_tier-1798507446910 sim_tier-1798521129185
+             sim_flush-1798547838054 sim_flush-1798547838539)
   string(REPLACE "-" ";" both ${pair})
   list(GET both 0 program)
   list(GET both 1 seed)

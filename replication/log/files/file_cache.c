@@ -14,7 +14,7 @@ struct file_cache {
     int open_max; /* constant */
     atomic_int refs;
     struct mutex lock;
-    pthread_cond_t evicted;          /* a sync of a file has ended */
+    pthread_cond_t synced;           /* a sync of a file has ended */
     struct list kept;                /* guarded by lock; the oldest first */
     struct list idle_dirty;          /* guarded by lock; without users, but with unsynced bytes */
     int open_count;                  /* guarded by lock */
@@ -22,7 +22,7 @@ struct file_cache {
     VEC(const struct fs *) evictors; /* guarded by lock; the tables that have an eviction to do */
 };
 
-struct lone_sync {
+struct running_sync {
     bool orphaned; /* the file's owner is gone, so the syncing thread closes it */
 };
 
@@ -38,7 +38,7 @@ struct file_cache *file_cache_new(const struct fs *fs, int open_max)
     cache->open_max = open_max;
     atomic_init(&cache->refs, 1);
     mutex_init_brief(&cache->lock);
-    pthread_cond_init(&cache->evicted, NULL);
+    pthread_cond_init(&cache->synced, NULL);
     list_init(&cache->kept);
     list_init(&cache->idle_dirty);
     return cache;
@@ -55,7 +55,7 @@ void file_cache_unref(struct file_cache *cache)
     if (cache == NULL || atomic_fetch_sub_explicit(&cache->refs, 1, memory_order_acq_rel) > 1)
         return;
     mutex_deinit(&cache->lock);
-    pthread_cond_destroy(&cache->evicted);
+    pthread_cond_destroy(&cache->synced);
     vec_deinit(&cache->evictors);
     free(cache);
 }
@@ -94,10 +94,8 @@ static void close_file(struct file_cache *cache, struct cached_file *f) HOLDS(ca
 
 static void note_error(struct cached_file *f, int err)
 {
-    if (f->sync_error == 0)
-        f->sync_error = err;
-    if (f->any_error == 0)
-        f->any_error = err;
+    if (f->error == 0)
+        f->error = fs_error_final(err);
 }
 
 /* Returns false, and changes nothing, unless the file has more than `bound` users. */
@@ -126,13 +124,11 @@ static void keep(struct file_cache *cache, struct cached_file *f) HOLDS(cache->l
 /* Syncs a file without the lock. The file counts as in use meanwhile. */
 static void sync_unlocked(struct file_cache *cache, struct cached_file *f) HOLDS(cache->lock)
 {
-    struct lone_sync *sync = mem_zalloc(sizeof(*sync));
+    struct running_sync *sync = mem_zalloc(sizeof(*sync));
     const struct fs *fs = fs_of(cache, f);
     struct fs_file file = f->file;
     CHECK(use_if_open(cache, f));
-    f->evicting = sync;
-    while (f->syncs > 0) /* the kernel reports an error to only one of two syncs */
-        pthread_cond_wait(&cache->evicted, &cache->lock.m);
+    f->syncing = sync;
     f->dirty = false;
     mutex_unlock(&cache->lock);
     int err = fs->sync(fs->arg, file);
@@ -143,17 +139,11 @@ static void sync_unlocked(struct file_cache *cache, struct cached_file *f) HOLDS
         close_unlocked(cache, fs, file);
         return;
     }
-    f->evicting = NULL;
-    pthread_cond_broadcast(&cache->evicted);
+    f->syncing = NULL;
+    pthread_cond_broadcast(&cache->synced);
     note_error(f, err);
     if (!users_add_above(f, 1, -1))
         list_push_front(&cache->kept, &f->link);
-}
-
-static void eviction_await(struct file_cache *cache, const struct cached_file *f) HOLDS(cache->lock)
-{
-    while (f->evicting != NULL)
-        pthread_cond_wait(&cache->evicted, &cache->lock.m);
 }
 
 /* Closes idle files that need no sync. Returns whether too many are still open. */
@@ -311,8 +301,8 @@ void file_cache_remove(struct file_cache *cache, struct cached_file *f)
 {
     mutex_lock(&cache->lock);
     list_remove(&f->link);
-    if (f->evicting != NULL)
-        f->evicting->orphaned = true;
+    if (f->syncing != NULL)
+        f->syncing->orphaned = true;
     else if (f->file.fd >= 0)
         close_file(cache, f);
     mutex_unlock(&cache->lock);
@@ -324,26 +314,24 @@ void file_cache_wrote(struct file_cache *cache, struct cached_file *f)
     f->dirty = true;
 }
 
-int file_cache_sync(struct file_cache *cache, struct cached_file *f)
+/* The kernel reports an error to only one sync. So they take turns, and the error is kept. */
+static int sync_in_turn(struct file_cache *cache, struct cached_file *f, bool always)
 {
-    const struct fs *fs = fs_of(cache, f);
     bool unlocked = waiting_begin(WAITING_SURELY);
     mutex_lock(&cache->lock);
-    eviction_await(cache, f); /* the kernel reports an error to only one of two syncs */
-    f->dirty = false;
-    f->syncs++;
-    int err = f->sync_error;
-    mutex_unlock(&cache->lock);
-    if (err == 0)
-        err = fs->sync(fs->arg, f->file);
-    mutex_lock(&cache->lock);
-    f->syncs--;
-    if (f->any_error == 0)
-        f->any_error = err;
-    pthread_cond_broadcast(&cache->evicted);
+    while (f->syncing != NULL)
+        pthread_cond_wait(&cache->synced, &cache->lock.m);
+    if (always || f->dirty) /* then it is open */
+        sync_unlocked(cache, f);
+    int err = f->error;
     mutex_unlock(&cache->lock);
     waiting_end(unlocked);
     return err;
+}
+
+int file_cache_sync(struct file_cache *cache, struct cached_file *f)
+{
+    return sync_in_turn(cache, f, true);
 }
 
 void file_cache_write_back(struct file_cache *cache, struct cached_file *f)
@@ -356,15 +344,7 @@ void file_cache_write_back(struct file_cache *cache, struct cached_file *f)
 
 int file_cache_settle(struct file_cache *cache, struct cached_file *f)
 {
-    bool unlocked = waiting_begin(WAITING_SURELY);
-    mutex_lock(&cache->lock);
-    eviction_await(cache, f);
-    if (f->dirty || f->syncs > 0) /* then it is open */
-        sync_unlocked(cache, f);
-    int err = f->any_error;
-    mutex_unlock(&cache->lock);
-    waiting_end(unlocked);
-    return err;
+    return sync_in_turn(cache, f, false);
 }
 
 void file_cache_fail(struct file_cache *cache, struct cached_file *f, int err)
@@ -377,7 +357,7 @@ void file_cache_fail(struct file_cache *cache, struct cached_file *f, int err)
 int file_cache_error(struct file_cache *cache, const struct cached_file *f)
 {
     mutex_lock(&cache->lock);
-    int err = f->any_error;
+    int err = f->error;
     mutex_unlock(&cache->lock);
     return err;
 }

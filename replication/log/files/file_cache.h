@@ -30,14 +30,12 @@ struct file_cache;
 struct cached_file {
     struct list link; /* among the kept files, or those that wait for their last sync */
     struct fs_file file;
-    const struct fs *fs;        /* the owner may set it at first; NULL: the table of the cache */
-    atomic_int users;           /* it becomes 0, or stops being 0, only under the lock */
-    atomic_bool used;           /* since it took its place among the kept files */
-    atomic_bool dirty;          /* written since the last sync began */
-    struct lone_sync *evicting; /* some thread syncs it, in order to close or to settle it */
-    int syncs;                  /* running calls of file_cache_sync() */
-    int sync_error;             /* error of such a sync alone; all later syncs fail with it */
-    int any_error;              /* the first error of any sync */
+    const struct fs *fs;          /* the owner may set it at first; NULL: the table of the cache */
+    atomic_int users;             /* it becomes 0, or stops being 0, only under the lock */
+    atomic_bool used;             /* since it took its place among the kept files */
+    atomic_bool dirty;            /* written since the last sync began */
+    struct running_sync *syncing; /* NULL: no thread syncs it */
+    int error;                    /* of the first sync that failed; all later ones fail with it */
 };
 
 /* The caller owns the reference. open_max >= 1. */

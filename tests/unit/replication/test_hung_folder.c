@@ -11,6 +11,7 @@
 #include "replication/purges.h"
 #include "replication/reads.h"
 #include "replication/recovering.h"
+#include "replication/replicas_internal.h"
 
 #define HARMED 0 /* even partitions are in this folder, odd ones in the other */
 #define LARGE  100000
@@ -271,6 +272,14 @@ static void *cut_after_one_record(void *r)
     return NULL;
 }
 
+static bool is_being_cut(struct replica *r)
+{
+    mutex_lock(&r->lock);
+    bool hidden = loan_hides(CONTAINER_OF(r, struct replica_entry, base));
+    mutex_unlock(&r->lock);
+    return hidden;
+}
+
 static void a_role_comes_after_a_truncation_and_nobody_waits_for_it(void **state)
 {
     (void)state;
@@ -285,7 +294,7 @@ static void a_role_comes_after_a_truncation_and_nobody_waits_for_it(void **state
     gate_await(&gate.waiting, 1);
     assert_int_equal(role(rs, 2, 2), ERR_NONE);
     assert_int_equal(pthread_create(&thread, NULL, cut_after_one_record, r), 0);
-    gate_await(&gate.waiting, 2);
+    AWAIT(is_being_cut(r));
     assert_true(replicas_works(rs, topic_t, 0));
     assert_int_equal(role(rs, ME, 3), ERR_REPLICA_NOT_AVAILABLE);
     assert_false(replicas_report(rs, topic_t, 0, &report));

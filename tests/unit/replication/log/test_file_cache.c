@@ -118,7 +118,7 @@ static void a_missing_file_leaves_nothing_behind(void **state)
 
 #define CACHE_TEST(name) cmocka_unit_test_setup_teardown(name, cache_setup, cache_teardown)
 
-/* --- While another thread syncs file 0 in order to close it --- */
+/* --- While another thread syncs file 0 --- */
 
 static struct rest began, goes_on;
 static _Atomic bool fails_once;
@@ -140,7 +140,15 @@ static void *use_another(void *arg)
     return arg;
 }
 
-static pthread_t eviction_begin(int64_t takes_ms)
+static void *flush_it(void *arg)
+{
+    acquire(0);
+    CHECK(file_cache_sync(faults.fs.files, &files[0]) == -EIO);
+    file_cache_release(faults.fs.files, &files[0]);
+    return arg;
+}
+
+static pthread_t sync_begin(void *(*syncs)(void *), int64_t takes_ms)
 {
     pthread_t thread;
     file_cache_unref(faults.fs.files);
@@ -152,15 +160,14 @@ static pthread_t eviction_begin(int64_t takes_ms)
     acquire(0);
     file_cache_wrote(faults.fs.files, &files[0]);
     file_cache_release(faults.fs.files, &files[0]);
-    assert_int_equal(pthread_create(&thread, NULL, use_another, NULL), 0);
+    assert_int_equal(pthread_create(&thread, NULL, syncs, NULL), 0);
     assert_true(rest_for(&began, 60000));
     return thread;
 }
 
-static void a_flush_hears_of_the_error_that_another_sync_was_told(void **state)
+static void hears_of_the_error_of(void *(*syncs)(void *))
 {
-    (void)state;
-    pthread_t thread = eviction_begin(100);
+    pthread_t thread = sync_begin(syncs, 100);
     acquire(0);
     int err = file_cache_sync(faults.fs.files, &files[0]);
     rest_end(&goes_on);
@@ -169,10 +176,22 @@ static void a_flush_hears_of_the_error_that_another_sync_was_told(void **state)
     assert_int_equal(err, -EIO);
 }
 
+static void a_flush_hears_of_the_error_of_an_eviction(void **state)
+{
+    (void)state;
+    hears_of_the_error_of(use_another);
+}
+
+static void a_truncation_hears_of_the_error_of_a_flush(void **state)
+{
+    (void)state;
+    hears_of_the_error_of(flush_it);
+}
+
 static void a_removed_file_is_closed_by_the_thread_that_syncs_it(void **state)
 {
     (void)state;
-    pthread_t thread = eviction_begin(60000);
+    pthread_t thread = sync_begin(use_another, 60000);
     struct fs_file file = files[0].file;
     file_cache_remove(faults.fs.files, &files[0]);
     files[0] = (struct cached_file){.file = FS_FILE_NONE}; /* as if it were freed */
@@ -180,7 +199,7 @@ static void a_removed_file_is_closed_by_the_thread_that_syncs_it(void **state)
     rest_end(&goes_on);
     pthread_join(thread, NULL);
     assert_true(kept_open);
-    assert_int_equal(files[0].any_error, 0);
+    assert_int_equal(files[0].error, 0);
     assert_int_equal(file_cache_open_count(faults.fs.files), 1); /* the other file */
 }
 
@@ -223,7 +242,7 @@ static void threads_use_files_while_others_are_evicted(void **state)
         pthread_join(*thread, NULL);
     assert_in_range(file_cache_open_count(small), 0, 2);
     FOR_EACH (f, files, ARRAY_COUNT(files)) {
-        assert_true(f->any_error == 0 && (f->file.fd >= 0 || !f->dirty));
+        assert_true(f->error == 0 && (f->file.fd >= 0 || !f->dirty));
         file_cache_remove(small, f);
     }
     file_cache_unref(small);
@@ -235,7 +254,8 @@ int main(void)
         CACHE_TEST(the_file_used_least_recently_is_closed),
         CACHE_TEST(threads_use_files_while_others_are_evicted),
         CACHE_TEST(files_in_use_stay_open),
-        CACHE_TEST(a_flush_hears_of_the_error_that_another_sync_was_told),
+        CACHE_TEST(a_flush_hears_of_the_error_of_an_eviction),
+        CACHE_TEST(a_truncation_hears_of_the_error_of_a_flush),
         CACHE_TEST(a_removed_file_is_closed_by_the_thread_that_syncs_it),
         CACHE_TEST(unsynced_bytes_are_synced_before_the_file_is_closed),
         CACHE_TEST(an_error_of_that_sync_is_not_lost),
