@@ -18,7 +18,8 @@
 #define VERSION_ID_FIELD 10
 #define VERSION_BY_ID    12
 #define NO_CONTROLLER    -1
-#define HOLD_MS_MAX      400 /* how long an answer waits for the new leaders of a dead broker */
+#define HOLD_MS_MAX      400  /* how long an answer waits for the new leaders of a dead broker */
+#define COMING_MS_MAX    2000 /* and how long for the logs of a new topic */
 #define HOLD_LOOK_MS     5
 
 /* librdkafka needs to see brokers that were fenced a moment ago (departures.h). Java's admin client
@@ -178,6 +179,23 @@ static void image_in_force(struct request *req)
     req->image = img;
 }
 
+/* A request that would create a topic also waits for one that another has just created. librdkafka
+ * asks on several connections, and gives up its records if it reads "unknown" last. */
+static bool names_coming(const struct request *req, const struct metadata_request *in)
+{
+    struct image *newest = NULL;
+    bool coming = false;
+    FOR_EACH (t, in->topics, creates(req, in) ? in->topics_count : 0) {
+        if (coming || is_by_id(t) || image_find_topic(req->image, t->name) != NULL)
+            continue;
+        if (newest == NULL)
+            newest = quorum_image(req->node->quorum);
+        coming = image_find_topic(newest, t->name) != NULL;
+    }
+    image_unref(newest);
+    return coming;
+}
+
 /* --- Leaders that have probably died --- */
 
 static bool led_by(const struct image_topic *t, const struct suspected *who)
@@ -223,7 +241,9 @@ static void finish(struct request *req)
     thread_assert(&NET);
     image_in_force(req);
     const struct metadata_request *in = req->in;
-    if (names_suspect(req, in) && clock_monotonic_us() - req->start_us < HOLD_MS_MAX * 1000) {
+    int64_t held_ms = (clock_monotonic_us() - req->start_us) / 1000;
+    if ((held_ms < HOLD_MS_MAX && names_suspect(req, in)) ||
+        (held_ms < COMING_MS_MAX && names_coming(req, in))) {
         request_when_any(req, HOLD_LOOK_MS, finish);
         return;
     }
