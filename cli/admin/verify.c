@@ -233,12 +233,15 @@ static bool verify_partition(struct verifying *v, const struct metadata_topic_re
     struct comparison c;
     bool deleted = false;
     compare(v, topic, p, true, &c);
-    if (interrupts_seen() == 0 && may_have_moved(v, &c) &&
-        cluster_metadata_again(v->cluster, &topic->name, 1, &m) && m.topics_count == 1) {
+    /* A replica may be gone before the metadata says so. Then the second look tells. */
+    for (int look = 0; look < 2 && !deleted && interrupts_seen() == 0; look++) {
+        if (!may_have_moved(v, &c) || !cluster_metadata_again(v->cluster, &topic->name, 1, &m) ||
+            m.topics_count != 1)
+            break;
         deleted =
             m.topics->error_code == ERR_UNKNOWN_TOPIC_OR_PARTITION ||
             (m.topics->error_code == ERR_NONE && !uuid_equal(m.topics->topic_id, topic->topic_id));
-        FOR_EACH (now, m.topics->partitions, deleted ? 0 : m.topics->partitions_count) {
+        FOR_EACH (now, m.topics->partitions, deleted || look > 0 ? 0 : m.topics->partitions_count) {
             if (now->partition_index != p->partition_index)
                 continue;
             comparison_deinit(&c);
