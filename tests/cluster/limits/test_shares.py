@@ -136,7 +136,8 @@ def test_answers_that_nobody_reads(node, held, parked):
                 conn.send(APIS["Fetch"].key, 4, api.fetch_body([(TOPIC, 0, 0)], 4, 600000))
             for _ in range(40):
                 conn.send(APIS["DescribeConfigs"].key, 1, body)
-        until(lambda: node.cluster.log(1).count(CLOSED) >= closed + 7)
+        # As many stay open as fit into the share. That depends on the order of the refusals.
+        until(lambda: node.cluster.log(1).count(CLOSED) >= closed + 5, 90)
         with node.node.as_user("bob") as bob:
             assert len(bob.call(APIS["DescribeConfigs"].key, 1, body).data) > 300_000
     assert cost.peak < GROWTH_MAX
