@@ -4,6 +4,7 @@
 #include "coord/image/image_resources.h"
 #include "coord/image/level.h"
 #include "proto/base/ids.h"
+#include "replication/log/log_txn.h"
 #include "tests/sim/tier/world.h"
 
 #define STEP_MS         20
@@ -322,6 +323,16 @@ static void fault(struct world *w)
 
 /* --- The main loop --- */
 
+/* A first copy waits for open transactions, and compaction waits for it. A real coordinator ends
+ * them after their timeout. Here the producers go on until they have ended them. */
+static bool producers_write(const struct world *w, const struct partition *p)
+{
+    bool open = false;
+    for (int producer = 0; producer < PRODUCERS; producer++)
+        open = open || log_txn_is_open(p->log, producer, 0);
+    return w->now_ms < WRITES_UNTIL_MS || (open && partition_tier_is_first_copy(p));
+}
+
 static void node_step(struct world *w, int n)
 {
     struct node *node = &w->nodes[n];
@@ -338,7 +349,7 @@ static void node_step(struct world *w, int n)
     truth_learn(w, n);
     if (partition_role(node->r.partition) != PARTITION_LEADER)
         node_fetch(w, n);
-    else if (w->now_ms < WRITES_UNTIL_MS && draw(w, 2) == 0)
+    else if (producers_write(w, node->r.partition) && draw(w, 2) == 0)
         write_one(w, n);
     node_work(w, n);
     check_read(w, n);
