@@ -438,6 +438,16 @@ enum error_code partition_read_within(struct partition *p, int64_t offset,
         out->diverging = true;
         return ERR_NONE;
     }
+    /* For a mirror, an epoch before all that are known here ends where the first of them begins. */
+    int64_t begin = log_first_epoch_start(p->log);
+    if (upto != READ_TO_LOG_END && last_fetched_epoch >= 0 && out->diverging_epoch < 0 &&
+        begin >= 0) {
+        out->diverging = offset > MAX(begin, log_start_offset(p->log));
+        if (out->diverging)
+            return partition_epoch_end(p, last_fetched_epoch, &out->diverging_epoch,
+                                       &out->diverging_end_offset);
+        last_fetched_epoch = -1;
+    }
     out->diverging_epoch = -1;
     out->diverging_end_offset = -1;
 
