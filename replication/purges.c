@@ -1,6 +1,7 @@
 /* See purges.h. */
 #include "replication/purges.h"
 
+#include "replication/partition/partition_mirror.h"
 #include "replication/partition/partition_purges.h"
 #include "replication/replicas_internal.h"
 #include "replication/upkeep/mending.h"
@@ -14,6 +15,7 @@ bool replica_may_be_cut(struct replica *r, const struct fetched *answer, struct 
     mutex_lock(&r->lock);
     const struct log *log = replica_log(r);
     bool may = log != NULL && ((known && first.base_offset < log_end_offset(log)) ||
+                               (known && mirror_may_end_in_gap(r->partition, &first)) ||
                                purges_begin_copy(r->partition, answer, purges));
     may = may || loan_hides(ENTRY(r)); /* that is not known now */
     mutex_unlock(&r->lock);

@@ -175,6 +175,8 @@ static enum error_code append_fetched(struct partition *p, struct slice records,
         return truncate_to(p, header.base_offset, now_ms, "left_out", fx);
     if (header.base_offset < end && !holds_start)
         return ERR_NONE; /* the answer to a fetch from an earlier position */
+    if (mirror_may_end_in_gap(p, &header))
+        return truncate_to(p, end - 1, now_ms, "left_out", fx);
     enum error_code err = ERR_NONE;
     /* The leader's log start is within a batch, and this log is empty. It begins with the whole
      * batch. */
@@ -185,7 +187,7 @@ static enum error_code append_fetched(struct partition *p, struct slice records,
     if (err == ERR_NONE)
         err = log_append_as_follower(p->log, records, now_ms);
     if (log_end_offset(p->log) > end)
-        fx->appended = true;
+        fx->appended = p->mirror.has_followed = true;
     return err;
 }
 

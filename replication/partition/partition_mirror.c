@@ -37,6 +37,8 @@ static struct mirror_position position(const struct partition *p)
         from = MAX(from, p->mirror.source_start_offset);
     if (from > end)
         return (struct mirror_position){from, -1};
+    if (end > 0 && end == p->state.mirror.lost_end_offset) /* the last epoch is a filler's */
+        return (struct mirror_position){end, -1};
     /* An empty log has nothing that could differ, but may know an epoch that the source forgot. */
     int32_t epoch = log_latest_epoch(p->log, NULL);
     if (partition_tier_has_records(p) && end == p->tier.end_offset && epoch < 0)
@@ -178,6 +180,23 @@ bool mirror_is_filler(const struct batch_header *h)
     return h->records_count == 0 && !batch_has_producer(h);
 }
 
+bool mirror_is_gap_marker(const struct batch_header *h)
+{
+    return batch_is_control(h) && h->max_timestamp == BATCH_NO_TIMESTAMP;
+}
+
+bool mirror_may_end_in_gap(const struct partition *p, const struct batch_header *next)
+{
+    const struct partition_mirroring *m = &p->state.mirror;
+    int64_t end = log_end_offset(p->log);
+    if (!mirror_is_gap_marker(next) || p->mirror.has_followed || p->node_id < 0 ||
+        (!partition_is_mirrored(p) && m->own_epoch == 0))
+        return false;
+    return (m->lost_end_offset == 0 || end < m->lost_offset) &&
+           end > MAX(log_start_offset(p->log), log_cleaned_offset(p->log)) &&
+           !node_in(p->state.isr, p->state.isr_count, p->node_id);
+}
+
 static void filler_build(struct buffer *out, int64_t offset, int64_t end_offset, int32_t epoch,
                          int64_t wall_ms)
 {
@@ -191,6 +210,28 @@ static void filler_build(struct buffer *out, int64_t offset, int64_t end_offset,
     batch_builder_deinit(&b);
 }
 
+static int64_t open_count(const struct partition *p)
+{
+    const struct producers *ps = &p->log->producers;
+    int64_t count = 0;
+    FOR_EACH (txn, ps->txns.items, (ptrdiff_t)ps->txns.count)
+        count += txn->last_offset < 0;
+    return count;
+}
+
+/* Each open transaction needs a lost offset for its marker. If there are too few, the last batches
+ * are cut. That may open other transactions, so they are counted again afterwards. */
+static void need_room(struct partition *p, int64_t end_offset, struct mirror_need *need)
+{
+    struct log *log = p->log;
+    struct batch_header h;
+    int64_t from = MAX(end_offset - open_count(p), log_start_offset(log)), at;
+    if (segment_find(log->segments.items[log_segment_floor(log, from)], from, &at, &h) > 0)
+        from = MIN(from, h.base_offset);
+    need_cut(p, NEED_CUT, from, end_offset, need);
+    p->mirror.cut.for_markers = true;
+}
+
 /* The markers come last. So a follower that had got further than this leader ends within an empty
  * batch, and sees that. They have no time, which tells them from the source's. */
 static enum error_code fill(struct partition *p, int64_t end_offset, int64_t wall_ms)
@@ -201,9 +242,7 @@ static enum error_code fill(struct partition *p, int64_t end_offset, int64_t wal
     if (p->state.mirror.cuts && end_offset > p->state.mirror.end_offset) /* or it is cut again */
         epoch = MAX(epoch, p->state.mirror.own_epoch);
     const struct producers *ps = &p->log->producers;
-    int64_t markers = 0;
-    FOR_EACH (txn, ps->txns.items, (ptrdiff_t)ps->txns.count)
-        markers += txn->last_offset < 0 && markers < end_offset - offset;
+    int64_t markers = MIN(open_count(p), end_offset - offset);
     LOG_WARN("a mirror leaves out records", "topic=%s partition=%d from=%lld to=%lld aborted=%lld",
              p->topic, p->index, (long long)offset, (long long)end_offset, (long long)markers);
     /* Their time is that of the records before, so that they do not delay retention. */
@@ -241,6 +280,8 @@ static enum error_code approach(struct partition *p, int64_t asked, int64_t base
         *need = (struct mirror_need){.kind = NEED_HISTORY, .offset = end};
     else if (to - end > FILLED_MAX)
         need_cut(p, NEED_ANEW, to, to, need);
+    else if (to - end < open_count(p) && log_start_offset(p->log) < end)
+        need_room(p, to, need);
     else
         return fill(p, to, wall_ms);
     return ERR_NONE;
@@ -332,6 +373,18 @@ enum error_code partition_mirror_begin(struct partition *p, int64_t offset,
     enum error_code err = log_truncate_fully(p->log, offset);
     p->high_watermark = p->epoch_start_offset = log_end_offset(p->log);
     return err;
+}
+
+int64_t partition_mirror_committed(const struct partition *p)
+{
+    int64_t offset = p->high_watermark;
+    if (!copies(p) || offset > log_start_offset(p->log))
+        return offset;
+    bool all = partition_is_under_min_isr(p); /* a replica outside the ISR may be elected */
+    FOR_EACH (f, p->followers, p->state.replicas_count)
+        if (f->node_id != p->node_id && (all || isr_maximal_has(p, f->node_id)))
+            offset = MIN(offset, MAX(f->end_offset, (int64_t)0));
+    return offset;
 }
 
 void mirror_forget_deleted(struct partition *p)

@@ -8,7 +8,8 @@
  * 2. The log is cut only when a leader epoch begins. So followers and consumers look at it again.
  *    What is cut is set aside.
  * 3. Where the source has deleted records that were not copied, empty batches fill the log, and
- *    transactions that were open are aborted.
+ *    transactions that were open are aborted. If their markers need more offsets than are lost, the
+ *    last batches are cut.
  * 4. A promoted leader ends the source's open transactions before anybody writes.
  * 5. A producer of this cluster may have an id that the source has given out, too. What the log
  *    knows of the other one neither refuses its batches nor takes them for duplicates.
@@ -48,6 +49,7 @@ struct mirror_need {
     enum mirror_need_kind kind;
     int32_t epoch;
     int64_t offset, end_offset;
+    bool for_markers; /* the cut is that of rule 3 */
 };
 
 /* One partition of the source's answer to a consumer's Fetch from `at`. An answer for another
@@ -64,6 +66,9 @@ void partition_mirror_started(struct partition *p, struct mirror_position at, in
 /* Lets an empty log begin at `offset`. */
 enum error_code partition_mirror_begin(struct partition *p, int64_t offset,
                                        struct partition_effects *fx) MUST_CHECK;
+/* The offset that every replica which may lead next has reached. It is the high watermark, unless
+ * that has jumped to a new start of the log, which the followers do not have yet. */
+int64_t partition_mirror_committed(const struct partition *p);
 /* Takes over the source's log start, as far as the high watermark allows. *behind: call it again
  * when that has advanced. */
 enum error_code partition_mirror_take_start(struct partition *p, bool *behind) MUST_CHECK;
@@ -93,6 +98,7 @@ struct mirror_lasting {
 
 struct partition_mirror {
     bool unready;        /* this leader has not cut its log, or not ended the transactions, yet */
+    bool has_followed;   /* this follower has appended records of its present leader */
     bool fresh;          /* it began with an empty log, and has not caught up since */
     int32_t fresh_epoch; /* of the source, then */
     int64_t current_ms;  /* the source wrote what this log lacks after this time */
@@ -121,3 +127,8 @@ bool mirror_is_other_producer(struct partition *p, const struct batch_header *h,
 void mirror_forget_deleted(struct partition *p);
 /* Whether it is a batch of rule 3. */
 bool mirror_is_filler(const struct batch_header *h);
+bool mirror_is_gap_marker(const struct batch_header *h);
+/* Whether this follower's last batch may be one that the others have left out, if the leader goes
+ * on with `next`. The metadata has only the last lost range, and it may have missed an earlier one.
+ */
+bool mirror_may_end_in_gap(const struct partition *p, const struct batch_header *next);

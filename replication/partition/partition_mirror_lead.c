@@ -104,8 +104,10 @@ static enum error_code cut_at_loss(struct partition *p, struct partition_effects
         return ERR_NONE;
     struct segment *seg = log->segments.items[log_segment_floor(log, m->lost_offset)];
     if (segment_find(seg, m->lost_offset, &position, &h) <= 0 || h.records_count == 0 ||
-        (batch_is_control(&h) && h.max_timestamp == BATCH_NO_TIMESTAMP) ||
-        batch_last_offset(&h) >= m->lost_end_offset)
+        mirror_is_gap_marker(&h) || batch_last_offset(&h) >= m->lost_end_offset)
+        return ERR_NONE;
+    /* After a failover before the range was filled, this cluster has written there. */
+    if (!partition_is_mirrored(p) && h.leader_epoch >= m->own_epoch)
         return ERR_NONE;
     return cut_off(p, m->lost_offset, -1, "records in a lost range are set aside", fx);
 }
@@ -122,10 +124,17 @@ static enum error_code cut_as_needed(struct partition *p, struct partition_effec
     if ((n->kind == NEED_ANEW ? n->end_offset : n->offset) < partition_fixed_end(p))
         return ERR_NONE; /* an upload came in between; the next answer stops the copy */
     if (n->kind == NEED_ANEW) {
+        /* First, because after a crash an empty log does not tell that followers are stale. */
+        int rc = log_purges_note(p->log, n->offset);
+        if (rc != 0)
+            return log_disk_error(p->log, "note purged records", rc);
         p->mirror.purged_offset = n->offset;
         return anew(p, n->end_offset, fx);
     }
     if (n->kind != NEED_CUT || MUTANT(MUTANT_MIRROR_NEVER_CUTS))
+        return ERR_NONE;
+    /* The epoch began for another reason. Followers would keep what is before the lost range. */
+    if (n->for_markers && p->state.mirror.lost_end_offset > 0)
         return ERR_NONE;
     return cut_at(p, n->offset, n->end_offset, "the source lost records, the mirror cuts them too",
                   fx);
@@ -204,11 +213,6 @@ enum error_code mirror_after_leading(struct partition *p, struct partition_effec
     enum error_code err = ERR_NONE;
     if (!p->mirror.unready)
         return ERR_NONE;
-    if (partition_is_mirrored(p) && p->mirror.purged_offset > log_purges(p->log).end_offset) {
-        int rc = log_purges_store(p->log, p->mirror.purged_offset);
-        if (rc != 0)
-            return log_disk_error(p->log, "note purged records", rc);
-    }
     for (size_t i = 0; err == ERR_NONE && i < ps->txns.count; i++) {
         struct producer_txn txn = ps->txns.items[i];
         if (txn.last_offset >= 0 || txn.first_offset >= p->mirror.own_offset ||

@@ -71,9 +71,28 @@ static enum error_code marker_write(struct cluster *c, int n, const struct log_p
     return append(c, n, &batch, &result);
 }
 
+/* A coordinator also ends a transaction of this cluster whose deleted records the leader never
+ * had. Its id is -1 if no follower knows one. */
+static struct log_producer deleted_transaction(struct cluster *c, struct log *leader)
+{
+    FOR_EACH (node, c->nodes, NODES) {
+        struct partition *p = node->partition;
+        if (p == NULL || log_end_offset(partition_log(p)) != log_end_offset(leader))
+            continue;
+        struct log_producer open = producer_find(p, -1);
+        if (open.id >= 0 &&
+            open.txn_first_offset >= topic_mirror_partition(topic_of(c), 0).end_offset &&
+            log_producer_last_offset(partition_log(p), open.id) < log_start_offset(leader))
+            return open;
+    }
+    return (struct log_producer){.id = -1};
+}
+
 void transactions_end(struct cluster *c, int n)
 {
     struct log_producer open = producer_find(c->nodes[n].partition, -1);
+    if (open.id < 0 && c == c->w->active)
+        open = deleted_transaction(c, partition_log(c->nodes[n].partition));
     if (open.id >= 0)
         (void)marker_write(c, n, &open);
 }
@@ -102,7 +121,9 @@ static void records_write(struct cluster *c, int n, const struct log_producer *p
     const struct image_topic *topic = image_find_topic_by_id(c->nodes[n].img, TOPIC_ID);
     if (topic_is_mirrored(topic) && err == ERR_NONE)
         fail(w, "%c%d has taken a client's batch into a mirror", c->name, n);
-    if (result.duplicate)
+    /* These producers take their sequence numbers from the leader. Unlike real ones, they count
+     * from 0 again if it never had their deleted batches. */
+    if (result.duplicate && (p->last_sequence < 0 || result.end_offset > w->deleted_offset))
         fail(w, "%c%d has taken a new batch for a duplicate", c->name, n);
     if (err == ERR_POLICY_VIOLATION || err == ERR_NOT_ENOUGH_REPLICAS)
         COUNT(w, refusals);
@@ -182,21 +203,31 @@ void check_node(struct cluster *c, int n)
              (long long)open);
 }
 
+void check_gap(struct cluster *c, int n, int64_t offset)
+{
+    struct log *log = partition_log(c->nodes[n].partition);
+    int64_t open = producers_first_open(&log->producers);
+    if (open < offset && log_end_offset(log) > offset)
+        fail(c->w, "%c%d has left out records, and the transaction at %lld is open", c->name, n,
+             (long long)open);
+}
+
 /* Any replica in sync may lead next. If it ends below the offset, the group starts anew. */
 void check_group_offset(struct world *w)
 {
     struct cluster *c = w->passive;
     const struct image_partition *state = topic_of(c)->partitions;
     int from = leader_of(w->active), to = leader_of(c);
-    if (from < 0 || to < 0 || !topic_is_mirrored(topic_of(c)) || c->was_cut || w->compacts ||
-        w->deletes)
+    if (from < 0 || to < 0 || !topic_is_mirrored(topic_of(c)) || c->was_cut || w->compacts)
         return;
     int64_t offset = bounds_group_offset(topic_of(c), 0,
                                          partition_high_watermark(w->active->nodes[from].partition),
-                                         partition_high_watermark(c->nodes[to].partition));
+                                         partition_mirror_committed(c->nodes[to].partition));
     FOR_EACH (n, state->isr, state->isr_count) {
         struct partition *p = c->nodes[*n].partition;
-        if (p != NULL && log_end_offset(partition_log(p)) < offset)
+        /* A log may go back for a moment among offsets that the source has deleted. */
+        int64_t needed = offset <= w->deleted_offset ? MIN(offset, (int64_t)1) : offset;
+        if (p != NULL && log_end_offset(partition_log(p)) < needed)
             fail(w, "%c%d is in sync, and ends below the copied offset %lld", c->name, *n,
                  (long long)offset);
     }

@@ -175,12 +175,15 @@ void node_apply(struct cluster *c, int n)
     for (int i = 0; i < p->replicas_count; i++)
         state.absent |= (uint32_t)!image_broker_here(c->img, p->replicas[i]) << i;
     int64_t end = log_end_offset(partition_log(node->partition));
+    int32_t last_epoch = log_epoch_at(partition_log(node->partition), end - 1);
     enum error_code err = partition_apply(node->partition, &state, c->w->now_ms, &fx);
     node_expect(c, n, err, "takes its role");
     int64_t end_now = log_end_offset(partition_log(node->partition));
     if (fx.role_changed)
         trace(c->w, "%c%d sees leader %d in epoch %d, and ends at %lld (%lld before)", c->name, n,
               p->leader, p->leader_epoch, (long long)end_now, (long long)end);
+    if (end_now < end && !topic_is_mirrored(topic) && last_epoch >= state.mirror.own_epoch)
+        fail(c->w, "%c%d is promoted, and has cut its own records", c->name, n);
     c->was_cut = c->was_cut || fx.cut;
     c->w->counters[COUNTER_aborts] += !fx.cut && end_now > end;
     if (err == ERR_NONE)

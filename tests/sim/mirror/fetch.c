@@ -1,5 +1,6 @@
 /* A Fetch is served at once, and its answer comes in a later step. */
 #include "proto/base/ids.h"
+#include "proto/records.h"
 #include "replication/partition/partition_purges.h"
 #include "tests/sim/mirror/world.h"
 
@@ -145,10 +146,15 @@ static void mirror_take(struct cluster *c, int n)
     struct mirror_position at = {f->fetch.fetch_offset, f->fetch.last_fetched_epoch};
     struct partition_effects fx = {0};
     struct mirror_need need;
+    struct batch_header first;
+    int64_t end = log_end_offset(partition_log(p));
     f->flies = false;
     enum error_code err = partition_mirrored(p, at, &f->answer, c->w->now_ms, &need, &fx);
     if (f->answer.error_code == ERR_NONE)
         node_expect(c, n, err, "appends as a mirror");
+    if (err == ERR_NONE && at.offset > end &&
+        (batch_header_decode(f->answer.records, &first) != 0 || first.base_offset > end))
+        check_gap(c, n, end);
     if (need.kind == NEED_START)
         partition_mirror_started(p, at, f->answer.log_start_offset, &need);
     need_serve(c, n, need);

@@ -144,7 +144,7 @@ static void reverse(struct world *w)
     int64_t end = log_end_offset(partition_log(source));
     struct both_ends ends = {log_last_stable_offset(partition_log(source), end),
                              partition_high_watermark(source) == end ? end : -1,
-                             partition_high_watermark(copy), log_end_offset(partition_log(copy))};
+                             partition_mirror_committed(copy), log_end_offset(partition_log(copy))};
     if (bounds_promotion_wait(ends) != WAIT_NOTHING)
         return;
     state_change(w->passive, MIRROR_PROMOTED, NULL);

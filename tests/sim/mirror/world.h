@@ -120,6 +120,8 @@ void write_one(struct cluster *c, int n);
 void transactions_end(struct cluster *c, int n);
 /* What must be true of a node that has just taken over a role, or copied records. */
 void check_node(struct cluster *c, int n);
+/* The log ended at `offset`, and the source has answered with later records. */
+void check_gap(struct cluster *c, int n, int64_t offset);
 /* Copies the offset of a group that has read all at the source. */
 void check_group_offset(struct world *w);
 /* NULL, or how the replica differs from the active cluster's leader. */

@@ -297,7 +297,7 @@ static enum error_code log_see(void *arg, struct partition *p, struct partition_
     struct log *log = partition_log(p);
     (void)fx;
     out->leader_epoch = partition_leader_epoch(p);
-    out->high_watermark = partition_high_watermark(p);
+    out->high_watermark = partition_mirror_committed(p);
     out->stable_offset = log_last_stable_offset(log, out->high_watermark);
     out->end_offset = log_end_offset(log);
     out->last_epoch = log_epoch_at(log, out->end_offset - 1);
