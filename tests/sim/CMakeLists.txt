@@ -154,6 +154,13 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_tier 1798521129185             an intact page is read wrongly twice, and is replaced
 #   sim_flush 1798547838054            a full disk tears the journal's header
 #   sim_flush 1798547838539            a truncation syncs a file whose flush has just failed
+#   sim_mirror 1798547838336           an empty leader has a start that no follower has
+#   sim_mirror 1798547838509           more transactions are open than offsets are lost
+#   sim_mirror 1798547842455           a failover comes before a lost range is filled
+#   sim_mirror 1798547844488           the source knows no epoch as old as the mirror's
+#   sim_mirror 1798560001369           a follower has missed a lost range
+#   sim_mirror 1798560001370           a log ends with fillers
+#   sim_mirror 1798560002605           a crash follows the start of a new copy
 #   sim_quorum 100086                  a node is sent entries that it has only in its snapshot
 #   sim_quorum 100187                  a message ends before the commit index
 #   sim_quorum 1797508981292           a refusal comes after the follower has the entries
@@ -163,7 +170,10 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_txn-1797510919494 sim_txn-1798140619502 sim_txn-1798141313179 sim_quorum-100086
              sim_quorum-100187 sim_quorum-1797508981292 sim_quorum-1798143568346
              sim_quorum-1810000002676 sim_tier-1798507446910 sim_tier-1798521129185
-             sim_flush-1798547838054 sim_flush-1798547838539)
+             sim_flush-1798547838054 sim_flush-1798547838539
+             sim_mirror-1798547838336 sim_mirror-1798547838509 sim_mirror-1798547842455
+             sim_mirror-1798547844488 sim_mirror-1798560001369 sim_mirror-1798560001370
+             sim_mirror-1798560002605)
   string(REPLACE "-" ";" both ${pair})
   list(GET both 0 program)
   list(GET both 1 seed)
