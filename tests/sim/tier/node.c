@@ -130,8 +130,11 @@ static void clean(struct world *w, struct node *node)
 {
     struct log *log = node->r.partition->log;
     struct compact_options options = {.map_bytes_max = 4096, .map_load_max = 0.9};
-    int64_t end = MIN(node->r.partition->high_watermark, (int64_t)w->truth.count);
-    if (node->compaction == NULL && log_dirty_ratio(log, w->now_ms, end) >= 0) {
+    int64_t end = node->r.partition->high_watermark;
+    /* The checks learn late what a replaced leader commits. A round waits for that, because even
+     * with a lower end it would use the markers up to the high watermark. */
+    bool known = end <= (int64_t)w->truth.count;
+    if (node->compaction == NULL && known && log_dirty_ratio(log, w->now_ms, end) >= 0) {
         node->compaction = compaction_begin(log, &options, w->now_ms, end);
         if (node->compaction != NULL && compaction_map(node->compaction) != 0)
             cleaning_end(node);
