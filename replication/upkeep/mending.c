@@ -151,7 +151,7 @@ static void log_mended(const struct segment *seg, const struct repair *repair, i
             "could not mend a cold segment",
             "segment=%s offset=%" PRId64 " reason=\"%s\" next=\"%s\"", seg != NULL ? seg->path : "",
             repair->offset, err == 0 ? "the leader's records do not fit" : strerror(-err),
-            err == 0 ? "it is fetched again when another replica has the records" : "tried again");
+            size < 0 ? "tried again" : "it is fetched again when another replica has the records");
 }
 
 void replica_mend(struct replica *r)
@@ -179,7 +179,8 @@ void replica_mend(struct replica *r)
         dirs_suspect(e->owner, e->log_dir, err);
     if (size > 0)
         seg->fs->uncache(seg->fs->arg, seg->log.file, repair.position, size);
-    bool hopeless = found > 0 && size == 0;
+    /* After a failed sync, no later one of this file counts. */
+    bool hopeless = size > 0 ? err != 0 : found > 0 && size == 0;
     note_mended(r, &repair, hopeless ? REPAIR_HOPELESS : err != 0 ? REPAIR_PENDING : REPAIR_NONE);
     if (found != 0)
         log_mended(seg, &repair, size, err);

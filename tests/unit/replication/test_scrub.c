@@ -616,6 +616,10 @@ static void damage_is_known_until_it_is_mended_on_disk(void **state)
     replica_mend(r);
     gate_fail(0);
     assert_true(is_damaged(r));
+    mutex_lock(&r->lock);
+    enum repair_stage stage = ENTRY(r)->repair.stage;
+    mutex_unlock(&r->lock);
+    assert_int_equal(stage, REPAIR_HOPELESS);
     buffer_deinit(&good);
     replica_unref(r);
     replicas_close(rs);
