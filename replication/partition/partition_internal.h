@@ -79,6 +79,9 @@ struct partition {
 
     struct partition_tier tier; /* owns its index; state.tier is not used */
     struct tier_proof proof;
+    struct {
+        int64_t version, truncations;
+    } fits; /* this head was compared with the log as it was then, and fits it */
 
     /* partition_purges.c */
     struct partition_copy copy;

@@ -69,10 +69,12 @@ int64_t partition_stored_start_offset(const struct partition *p)
     return start_with(p, log_stored_start_offset(p->log));
 }
 
-/* Whether the log has noted another epoch than the store where that ends. */
+/* Whether the log has noted another epoch than the store where that ends, for no known reason. */
 static bool epochs_differ(const struct partition *p, const struct partition_tier *head)
 {
     int64_t end = head->end_offset;
+    if (p->fits.version == head->version && p->fits.truncations == p->log->truncations)
+        return false;
     if (head->last_epoch < 0 || p->log->epochs_unsure || end <= log_start_offset(p->log) ||
         end > log_end_offset(p->log))
         return false;
@@ -111,7 +113,11 @@ static int must_start_over(struct partition *p, const struct partition_state *st
     log_epoch_end(p->log, head->last_epoch, &(int32_t){0}, &later_from);
     later_from = MAX(later_from, log_first_epoch_start(p->log));
     int found = log_each_header(p->log, later_from, take_base_offset, &base_offset);
-    return found < 0 ? found : base_offset < head->end_offset;
+    if (found < 0 || base_offset < head->end_offset)
+        return found < 0 ? found : 1;
+    p->fits.version = head->version;
+    p->fits.truncations = p->log->truncations;
+    return 0;
 }
 
 enum error_code tier_apply(struct partition *p, const struct partition_state *state,
@@ -119,8 +125,8 @@ enum error_code tier_apply(struct partition *p, const struct partition_state *st
 {
     const struct partition_tier *head = &state->tier;
     int starts_over = must_start_over(p, state);
-    if (starts_over < 0)
-        return log_read_error(p->log, "compare with the store", starts_over);
+    if (starts_over < 0) /* it must not go on in its former role */
+        return log_half_done(p->log, "compare with the store", starts_over);
     if (head->version > p->tier.version) {
         if (head->life != p->tier.life)
             p->proof = (struct tier_proof){0};

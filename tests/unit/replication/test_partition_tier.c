@@ -75,7 +75,7 @@ static void a_log_with_another_history_starts_over(void **state)
     }
 }
 
-static void a_failed_read_decides_nothing(void **state)
+static void a_log_that_cannot_be_compared_is_kept_and_goes_offline(void **state)
 {
     (void)state;
     struct partition *p = copy_with_gaps();
@@ -86,8 +86,21 @@ static void a_failed_read_decides_nothing(void **state)
     assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_KAFKA_STORAGE_ERROR);
     assert_int_equal(partition_role(p), PARTITION_NONE);
     faults.read_error = 0;
-    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    assert_true(log_is_failed(partition_log(p)));
     assert_int_equal(log_end_offset(partition_log(p)), END);
+    partition_free(p);
+}
+
+static void a_gap_is_read_once_for_each_head(void **state)
+{
+    (void)state;
+    struct partition *p = copy_with_gaps();
+    struct partition_state s = state_of(SELF, 8, 1);
+    struct partition_effects fx = {0};
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    assert_false(partition_apply_may_wait(p, &s));
+    s.tier.version++;
+    assert_true(partition_apply_may_wait(p, &s));
     partition_free(p);
 }
 
@@ -95,9 +108,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         LOG_TEST(a_follower_keeps_its_log_if_the_store_ends_in_a_gap),
+        LOG_TEST(a_gap_is_read_once_for_each_head),
         LOG_TEST(so_does_a_leader),
         LOG_TEST(a_log_with_another_history_starts_over),
-        LOG_TEST(a_failed_read_decides_nothing),
+        LOG_TEST(a_log_that_cannot_be_compared_is_kept_and_goes_offline),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
