@@ -214,12 +214,12 @@ enum error_code log_append(struct log *log, uint8_t *batch, size_t size, int32_t
 
 /* Whether the batch's epoch fits the log. An epoch below the latest one is accepted if the later
  * epochs have no records. They come from elections after which nothing was written, and the
- * leader's history overrides them. */
-static bool epoch_fits(const struct log *log, const struct batch_header *h)
+ * leader's history overrides them. Compaction may have left a gap from end_offset to the batch. */
+static bool epoch_fits(const struct log *log, int64_t end_offset, const struct batch_header *h)
 {
     int64_t start;
     int32_t latest = epochs_latest(&log->epochs, &start);
-    return h->leader_epoch >= latest || start >= h->base_offset;
+    return h->leader_epoch >= latest || start >= end_offset;
 }
 
 /* Whether a batch after a gap reaches into the next one. Its offset is damaged then. */
@@ -236,8 +236,9 @@ static int next_checked(const struct log *log, int64_t expected_offset, struct s
     int found = batch_next(rest, batch, h);
     if (found <= 0)
         return found;
-    if (h->base_offset < expected_offset || h->last_offset_delta < 0 || !epoch_fits(log, h) ||
-        h->base_offset >= INT64_MAX - INT32_MAX || !batch_crc_matches(*batch))
+    if (h->base_offset < expected_offset || h->last_offset_delta < 0 ||
+        !epoch_fits(log, expected_offset, h) || h->base_offset >= INT64_MAX - INT32_MAX ||
+        !batch_crc_matches(*batch))
         return -EBADMSG;
     return h->base_offset > expected_offset && overlaps_next(h, *rest) ? -EBADMSG : 1;
 }
