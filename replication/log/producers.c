@@ -242,7 +242,14 @@ void producers_expire(struct producers *ps, int64_t now_ms, int64_t expiration_m
 
 int64_t producer_last_offset(const struct producer *p)
 {
+    return producer_last_offset_below(p, INT64_MAX);
+}
+
+int64_t producer_last_offset_below(const struct producer *p, int64_t end_offset)
+{
     const struct producer_batch *last = last_batch(p);
+    while (last > p->batches && last->base_offset >= end_offset)
+        last--;
     return last->base_offset + sequences_behind(last->last_sequence, last->first_sequence);
 }
 

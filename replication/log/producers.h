@@ -75,6 +75,8 @@ int64_t producers_first_unstable(struct producers *ps, int64_t high_watermark);
 int64_t producers_first_open(const struct producers *ps);
 /* The last offset of the producer's newest batch. The producer must have one. */
 int64_t producer_last_offset(const struct producer *p);
+/* The same for its last batch that begins below end_offset, or else the oldest that is known. */
+int64_t producer_last_offset_below(const struct producer *p, int64_t end_offset);
 /* Forgets producers that were not used for expiration_ms and have no open transaction. To be called
  * periodically. Idle time is the sum of the times between calls. So if the clock was years behind
  * and is corrected, producers that were just used are not forgotten. */

@@ -99,14 +99,15 @@ double log_dirty_ratio(struct log *log, int64_t now_ms, int64_t high_watermark)
     return late || ratio > log->config.min_cleanable_dirty_ratio ? ratio : -1;
 }
 
-static void plan_producers(struct compaction *c, const struct log *log)
+/* A producer's last committed batch stays, because later ones may be truncated. */
+static void plan_producers(struct compaction *c, const struct log *log, int64_t high_watermark)
 {
     MAP_FOR_EACH (entry, &log->producers.by_id) {
         const struct producer *p = entry->value;
         struct compact_producer *known = mem_zalloc(sizeof(*known));
         *known = (struct compact_producer){.id = p->id, .last_offset = -1, .epoch = p->epoch};
         if (p->batches_count > 0)
-            known->last_offset = producer_last_offset(p);
+            known->last_offset = producer_last_offset_below(p, high_watermark);
         map_put(&c->producers, MAP_KEY(known->id), known);
     }
 }
@@ -146,7 +147,7 @@ struct compaction *compaction_begin(struct log *log, const struct compact_option
     c->first_dirty = first_dirty;
     c->keys_max = (int64_t)((double)(options->map_bytes_max / SLOT_SIZE) * options->map_load_max);
     plan_parts(c, log, count);
-    plan_producers(c, log);
+    plan_producers(c, log, high_watermark);
     c->filter = (struct compact_filter){.map = &c->map,
                                         .txns = &c->txns,
                                         .producers = &c->producers,
