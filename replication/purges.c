@@ -27,7 +27,8 @@ enum error_code replica_follow_purges(struct replica *r, const struct fetched *a
 {
     struct partition_effects fx = {0};
     *emptied = false;
-    if (answer->records.size == 0)
+    bool notes = answer->error_code == ERR_OFFSET_OUT_OF_RANGE && purges.end_offset > 0;
+    if (answer->records.size == 0 && !notes)
         return ERR_NONE;
     mutex_lock(&r->lock);
     bool lent = loan_begin_cut(ENTRY(r));

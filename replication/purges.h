@@ -4,7 +4,7 @@
 #include "replication/replicas.h"
 
 /* Whether the records of this answer may cut the log, or begin a new copy of it. Only such an
- * answer needs replica_follow_purges(). */
+ * answer, or one that is out of range, needs replica_follow_purges(). */
 bool replica_may_be_cut(struct replica *r, const struct fetched *answer, struct log_purges purges);
 /* Call it before replica_fetched(). Drop the answer after an error, or if *emptied is set. */
 enum error_code replica_follow_purges(struct replica *r, const struct fetched *answer,

@@ -462,8 +462,10 @@ enum error_code partition_read_within(struct partition *p, int64_t offset,
         return ERR_OFFSET_NOT_AVAILABLE;
     /* A mirror may come from the store, with an epoch that this disk has forgotten. */
     bool at_start = upto != READ_TO_LOG_END && offset == log_start_offset(p->log);
-    if (is_out_of_range(p, at_start ? -1 : last_fetched_epoch, offset))
+    if (is_out_of_range(p, at_start ? -1 : last_fetched_epoch, offset)) {
+        out->log.purges = purges_of_refusal(p);
         return ERR_OFFSET_OUT_OF_RANGE;
+    }
 
     limits.end_offset = read_end(p, upto);
     if (offset >= limits.end_offset || limits.bytes_max < 0 ||

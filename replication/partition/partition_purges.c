@@ -25,7 +25,7 @@ bool partition_may_purge(struct partition *p, int64_t now_ms, int64_t wait_ms)
     return partition_hold(p, DELETE_TOMBSTONES).holder != HOLDER_REPLICA;
 }
 
-static enum error_code store(struct partition *p, int64_t end_offset)
+enum error_code purges_store(struct partition *p, int64_t end_offset)
 {
     int err =
         log_purges(p->log).end_offset != end_offset ? log_purges_store(p->log, end_offset) : 0;
@@ -36,7 +36,7 @@ enum error_code purges_lead(struct partition *p)
 {
     if (partition_is_mirrored(p)) /* the source has purged what this log has not copied yet */
         return ERR_NONE;
-    return store(p, MIN(log_purges(p->log).end_offset, log_end_offset(p->log)));
+    return purges_store(p, MIN(log_purges(p->log).end_offset, log_end_offset(p->log)));
 }
 
 static bool is_same_copy(const struct partition *p, const struct fetched *answer,
@@ -52,11 +52,21 @@ static int64_t purged_below(const struct partition *p, struct log_purges purges)
     return MAX(purges.end_offset, log_purges(p->log).end_offset);
 }
 
+struct log_purges purges_of_refusal(const struct partition *p)
+{
+    return partition_is_mirrored(p) ? log_purges(p->log) : (struct log_purges){0};
+}
+
+static bool is_of_leader(const struct partition *p, const struct fetched *answer)
+{
+    return p->role == PARTITION_FOLLOWER && answer->leader_epoch == p->state.leader_epoch;
+}
+
 bool purges_begin_copy(const struct partition *p, const struct fetched *answer,
                        struct log_purges purges)
 {
-    bool counts = p->role == PARTITION_FOLLOWER && answer->leader_epoch == p->state.leader_epoch &&
-                  answer->error_code == ERR_NONE && answer->records.size > 0;
+    bool counts =
+        is_of_leader(p, answer) && answer->error_code == ERR_NONE && answer->records.size > 0;
     return counts && log_end_offset(p->log) < purged_below(p, purges) &&
            !is_same_copy(p, answer, purges) && !MUTANT(MUTANT_PURGES_IGNORED);
 }
@@ -65,6 +75,8 @@ enum error_code purges_follow(struct partition *p, const struct fetched *answer,
                               struct log_purges purges, struct partition_effects *fx)
 {
     int64_t end = log_end_offset(p->log), purged = purged_below(p, purges);
+    if (is_of_leader(p, answer) && answer->error_code == ERR_OFFSET_OUT_OF_RANGE)
+        return purges_store(p, purged);
     if (!purges_begin_copy(p, answer, purges))
         return ERR_NONE;
     enum error_code err = ERR_NONE;
@@ -82,7 +94,7 @@ enum error_code purges_follow(struct partition *p, const struct fetched *answer,
         p->high_watermark = err == ERR_NONE ? answer->log_start_offset : p->high_watermark;
     }
     if (err == ERR_NONE && !MUTANT(MUTANT_PURGES_NOT_INHERITED))
-        err = store(p, purges.end_offset);
+        err = purges_store(p, purges.end_offset);
     p->copy = (struct partition_copy){err == ERR_NONE, answer->leader_epoch, purges.count};
     return err;
 }

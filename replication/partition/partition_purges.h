@@ -9,6 +9,8 @@
  * 2. No replica purges while another one is outside the ISR. This only saves copies: a new replica
  *    can finish, and one that restarts keeps its log. A replica whose broker or disk is down is
  *    waited for only so long, because it may never return.
+ * 3. The leader of a mirror tells the offset also when a fetch is out of range, because it may have
+ *    emptied its log. A follower notes it before it empties its own, since it may lead next.
  *
  * Only committed records are purged. So rule 1 never empties a member of the ISR.
  *
@@ -21,12 +23,16 @@
 /* Rule 2. Call it regularly. wait_ms is log.cleaner.replica.wait.ms. */
 bool partition_may_purge(struct partition *p, int64_t now_ms, int64_t wait_ms);
 
-/* Whether purges_follow() has something to do. It then waits for the disk. */
+/* Rule 3: what a leader tells with ERR_OFFSET_OUT_OF_RANGE. */
+struct log_purges purges_of_refusal(const struct partition *p);
+/* Whether purges_follow() has something to do for rule 1. It then waits for the disk. */
 bool purges_begin_copy(const struct partition *p, const struct fetched *answer,
                        struct log_purges purges);
-/* Rule 1. Call it before partition_fetched(), with the leader's purges when it read the records. If
+/* Rules 1 and 3. Call it before partition_fetched(), with the leader's purges when it answered. If
  * fx->cut is set afterwards, drop the answer. */
 enum error_code purges_follow(struct partition *p, const struct fetched *answer,
                               struct log_purges purges, struct partition_effects *fx) MUST_CHECK;
+/* Stores another offset, and waits for the disk. */
+enum error_code purges_store(struct partition *p, int64_t end_offset) MUST_CHECK;
 /* For partition.c. After an unclean election, the log may be a copy that was not finished. */
 enum error_code purges_lead(struct partition *p) MUST_CHECK;

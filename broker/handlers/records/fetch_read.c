@@ -256,7 +256,8 @@ static enum error_code read_one(struct request *req, const struct fetch_state *s
     if (err == ERR_NONE || (err == ERR_OFFSET_OUT_OF_RANGE && st->replica_id >= 0))
         read_fill(req, &read, o, round);
     /* Only Kafka's metadata log uses this field. Older followers ignore it. */
-    if (err == ERR_NONE && st->replica_id >= 0 && read.log.purges.end_offset > 0)
+    if ((err == ERR_NONE || err == ERR_OFFSET_OUT_OF_RANGE) && st->replica_id >= 0 &&
+        read.log.purges.end_offset > 0)
         o->snapshot_id = (struct fetch_snapshot_id){.end_offset = read.log.purges.end_offset,
                                                     .epoch = read.log.purges.count};
     st->ends[i] = read.end;
