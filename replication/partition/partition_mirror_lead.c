@@ -11,6 +11,7 @@
 #include "replication/log/recovery/log_aside.h"
 #include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_internal.h"
+#include "replication/partition/partition_purges.h"
 
 /* --- Cuts --- */
 
@@ -46,8 +47,8 @@ static enum error_code anew(struct partition *p, int64_t start_offset, struct pa
 
 /* Compaction may have removed older values in favor of records that are cut, or whose commit is
  * cut. A log that follows gets them again, from start_offset on. */
-static enum error_code cut_at(struct partition *p, int64_t offset, int64_t start_offset,
-                              const char *event, struct partition_effects *fx)
+static enum error_code cut_or_empty(struct partition *p, int64_t offset, int64_t start_offset,
+                                    const char *event, struct partition_effects *fx)
 {
     int64_t cleaned = log_cleaned_offset(p->log), start = log_start_offset(p->log);
     enum error_code err = cut_off(p, offset, -1, event, fx);
@@ -56,6 +57,19 @@ static enum error_code cut_at(struct partition *p, int64_t offset, int64_t start
     if (err != ERR_NONE || whole || !partition_is_mirrored(p) || log_size_bytes(p->log) == 0)
         return err;
     return anew(p, MIN(start_offset, offset), fx);
+}
+
+/* What a crash leaves of a compacted log may lack values, and has nothing more to cut. So it counts
+ * as an unfinished copy meanwhile, which a follower begins anew (partition_purges.h). */
+static enum error_code cut_at(struct partition *p, int64_t offset, int64_t start_offset,
+                              const char *event, struct partition_effects *fx)
+{
+    int64_t purged = log_purges(p->log).end_offset;
+    bool notes = partition_is_mirrored(p) && log_cleaned_offset(p->log) > 0 && purged <= offset;
+    enum error_code err = notes ? purges_store(p, offset + 1) : ERR_NONE;
+    if (err == ERR_NONE)
+        err = cut_or_empty(p, offset, start_offset, event, fx);
+    return err == ERR_NONE && notes ? purges_store(p, purged) : err;
 }
 
 static enum error_code cut_at_mirror_end(struct partition *p, struct partition_effects *fx)
