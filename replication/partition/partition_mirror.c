@@ -378,12 +378,14 @@ enum error_code partition_mirror_begin(struct partition *p, int64_t offset,
 int64_t partition_mirror_committed(const struct partition *p)
 {
     int64_t offset = p->high_watermark;
-    if (!copies(p) || offset > log_start_offset(p->log))
+    /* Any new leader goes on at the store's end at least, which is 0 without a store. */
+    if (!copies(p) || offset > log_start_offset(p->log) || offset <= p->tier.end_offset)
         return offset;
     bool all = partition_is_under_min_isr(p); /* a replica outside the ISR may be elected */
     FOR_EACH (f, p->followers, p->state.replicas_count)
-        if (f->node_id != p->node_id && (all || isr_maximal_has(p, f->node_id)))
-            offset = MIN(offset, MAX(f->end_offset, (int64_t)0));
+        if (f->node_id != p->node_id && f->end_offset < offset &&
+            (all || isr_maximal_has(p, f->node_id)))
+            return -1;
     return offset;
 }
 

@@ -66,8 +66,8 @@ void partition_mirror_started(struct partition *p, struct mirror_position at, in
 /* Lets an empty log begin at `offset`. */
 enum error_code partition_mirror_begin(struct partition *p, int64_t offset,
                                        struct partition_effects *fx) MUST_CHECK;
-/* The offset that every replica which may lead next has reached. It is the high watermark, unless
- * that has jumped to a new start of the log, which the followers do not have yet. */
+/* The high watermark, if every replica which may lead next has reached it. -1: that is not known,
+ * because it may have jumped to a new start of the log, which the followers do not have yet. */
 int64_t partition_mirror_committed(const struct partition *p);
 /* Takes over the source's log start, as far as the high watermark allows. *behind: call it again
  * when that has advanced. */

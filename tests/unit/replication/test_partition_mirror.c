@@ -1,7 +1,10 @@
 /* The leaders of a mirror and of its source, when the source lacks records. */
-#include "tests/unit/replication/log/log_fixture.h"
+#include "tests/unit/replication/fail_once.h"
 
+#include "replication/log/cleanup/log_purges.h"
+#include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_mirror.h"
+#include "replication/partition/partition_purges.h"
 
 static const struct partition_mirroring FOLLOWS = {.writers = WRITERS_SOURCE};
 
@@ -42,12 +45,15 @@ static void a_new_start_is_committed_when_all_that_may_lead_have_it(void **state
 {
     (void)state;
     struct partition *p = leader_open(2);
-    assert_int_equal(partition_mirror_begin(p, 20, &(struct partition_effects){0}), ERR_NONE);
     assert_int_equal(partition_mirror_committed(p), 0);
+    assert_int_equal(partition_mirror_begin(p, 20, &(struct partition_effects){0}), ERR_NONE);
+    assert_int_equal(partition_mirror_committed(p), -1);
     follower_reaches(p, 2, 20);
     assert_int_equal(partition_mirror_committed(p), 20);
     lead(p, 1, FOLLOWS);
-    assert_int_equal(partition_mirror_committed(p), 0);
+    assert_int_equal(partition_mirror_committed(p), -1);
+    p->tier.end_offset = 20;
+    assert_int_equal(partition_mirror_committed(p), 20);
     partition_free(p);
 }
 
@@ -150,6 +156,54 @@ static void a_source_tells_where_an_epoch_before_all_of_its_own_ended(void **sta
     partition_free(p);
 }
 
+/* A follower of a former source fails back to offset 5. */
+static struct partition *follower_fails_back(struct log *log)
+{
+    struct partition_config c = {.log = log_config_default()};
+    struct partition *p = partition_new(1, SLICE("t"), UUID_ZERO, 0, &c, log, 0);
+    struct partition_state s = {
+        .leader = 2,
+        .leader_epoch = 9,
+        .replicas = {1, 2},
+        .replicas_count = 2,
+        .isr = {2},
+        .isr_count = 1,
+        .mirror = {.writers = WRITERS_SOURCE, .cuts = true, .own_epoch = 8, .end_offset = 5}};
+    enum error_code err = partition_apply(p, &s, 1, &(struct partition_effects){0});
+    assert_true(err == ERR_NONE || fail_once.failed);
+    return p;
+}
+
+static void a_cut_into_compacted_records_empties_the_log_despite_a_crash(void **state)
+{
+    (void)state;
+    struct log_config config = log_config_default();
+    struct fetched answer = {.leader_epoch = 9, .records = SLICE("batch")};
+    struct partition_effects fx = {0};
+    bool crashed = true;
+    for (int after = 0; crashed; after++) {
+        fail_once_begin();
+        struct log *log = open_new(&config);
+        for (int i = 0; i < 10; i++)
+            append(log, 1, 0);
+        assert_int_equal(log_purges_store(log, 0), 0);
+        assert_int_equal(log_restore(log, 0, 8), ERR_NONE);
+        fail_once.lasting = true;
+        fail_once_at(after, -EIO);
+        partition_free(follower_fails_back(log));
+        crashed = fail_once_end();
+
+        assert_int_equal(log_open(test_folder, &faults.fs, &config, UUID_ZERO, false, 0, 1, &log),
+                         ERR_NONE);
+        assert_int_equal(log_restore(log, 0, 8), ERR_NONE);
+        struct partition *p = follower_fails_back(log);
+        assert_int_equal(purges_follow(p, &answer, (struct log_purges){0}, &fx), ERR_NONE);
+        assert_int_equal(log_end_offset(log), 0);
+        partition_free(p);
+        strays_of(true);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -158,6 +212,7 @@ int main(void)
         LOG_TEST(a_smaller_loss_takes_the_last_batch_with_it),
         LOG_TEST(own_records_in_a_lost_range_stay),
         LOG_TEST(a_source_tells_where_an_epoch_before_all_of_its_own_ended),
+        FAIL_ONCE_TEST(a_cut_into_compacted_records_empties_the_log_despite_a_crash),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

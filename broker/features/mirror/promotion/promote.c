@@ -114,6 +114,9 @@ static bool partition_is_ready(struct mirror_task *task, const struct image_topi
                             PLACE(topic, i), (long long)stable);
     if (wait == WAIT_LEADER || here == NULL)
         return task_problem(task, "No leader answers here for " PLACE_FMT ".", PLACE(topic, i));
+    if (wait == WAIT_COPY && here->high_watermark < 0)
+        return task_problem(task, "Replicas here have not confirmed the start of " PLACE_FMT ".",
+                            PLACE(topic, i));
     if (wait == WAIT_COPY)
         return task_problem(
             task, "The source's " PLACE_FMT ", ends at %lld, and the copy at %lld%s" SLICE_FMT ".",

@@ -320,8 +320,9 @@ static void copy_see(const struct copy *c, struct mirror_progress *out)
         return;
     out->source_end_offset = c->source_end_offset;
     out->silent_ms = now_ms - heard_ms;
-    out->lag_records = MAX(c->source_end_offset - out->high_watermark, (int64_t)0);
-    if (out->lag_records > 0 && c->behind_ms != 0)
+    if (out->high_watermark >= 0)
+        out->lag_records = MAX(c->source_end_offset - out->high_watermark, (int64_t)0);
+    if (out->lag_records != 0 && c->behind_ms != 0)
         out->lag_ms = now_ms - c->behind_ms;
     else
         out->lag_ms = out->silent_ms >= SILENT_MS ? out->silent_ms : 0;

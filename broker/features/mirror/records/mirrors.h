@@ -17,7 +17,8 @@ void mirrors_apply(struct mirrors *ms, const struct image *img);
 
 struct mirror_progress {
     /* of the log here */
-    int64_t stable_offset, high_watermark, end_offset;
+    int64_t stable_offset, high_watermark; /* -1: not known */
+    int64_t end_offset;
     int32_t leader_epoch;
     int32_t last_epoch;        /* of the last record; -1: there is none */
     int32_t coordinator_epoch; /* the highest in the last markers of its producers; -1: none */
