@@ -316,7 +316,8 @@ int64_t log_producer_last_offset(const struct log *log, int64_t producer_id);
 /* --- Transactions (KIP-98) --- */
 
 /* The last stable offset, where a read_committed consumer has to stop. It is the high watermark, or
- * the first offset of the oldest transaction whose marker is not below the high watermark. */
+ * the first offset of the oldest transaction whose marker is not below the high watermark.
+ * Transactions that end below it are forgotten, so never pass a higher offset. */
 int64_t log_last_stable_offset(struct log *log, int64_t high_watermark);
 /* Calls `each` for the aborted transactions that may have records in [offset, end_offset), in the
  * order of their markers. */

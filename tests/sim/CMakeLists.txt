@@ -161,6 +161,11 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_mirror 1798560001369           a follower has missed a lost range
 #   sim_mirror 1798560001370           a log ends with fillers
 #   sim_mirror 1798560002605           a crash follows the start of a new copy
+#   sim_mirror 1798560000127           a producer's last batch is lost after a compaction
+#   sim_mirror 1798560001196           an emptied follower leads before it has got a record
+#   sim_mirror 1798560003990           a sealed source compacts while a marker is not committed
+#   sim_mirror 1798560005316           a crash follows a cut into compacted records
+#   sim_mirror 1798570006712           an epoch without records is followed by a gap
 #   sim_quorum 100086                  a node is sent entries that it has only in its snapshot
 #   sim_quorum 100187                  a message ends before the commit index
 #   sim_quorum 1797508981292           a refusal comes after the follower has the entries
@@ -173,7 +178,8 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_flush-1798547838054 sim_flush-1798547838539
              sim_mirror-1798547838336 sim_mirror-1798547838509 sim_mirror-1798547842455
              sim_mirror-1798547844488 sim_mirror-1798560001369 sim_mirror-1798560001370
-             sim_mirror-1798560002605)
+             sim_mirror-1798560002605 sim_mirror-1798560000127 sim_mirror-1798560001196
+             sim_mirror-1798560003990 sim_mirror-1798560005316 sim_mirror-1798570006712)
   string(REPLACE "-" ";" both ${pair})
   list(GET both 0 program)
   list(GET both 1 seed)

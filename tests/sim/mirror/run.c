@@ -142,9 +142,10 @@ static void reverse(struct world *w)
     struct partition *source = w->active->nodes[from].partition;
     struct partition *copy = w->passive->nodes[to].partition;
     int64_t end = log_end_offset(partition_log(source));
-    struct both_ends ends = {log_last_stable_offset(partition_log(source), end),
-                             partition_high_watermark(source) == end ? end : -1,
-                             partition_mirror_committed(copy), log_end_offset(partition_log(copy))};
+    int64_t committed = partition_high_watermark(source);
+    struct both_ends ends = {log_last_stable_offset(partition_log(source), committed),
+                             committed == end ? end : -1, partition_mirror_committed(copy),
+                             log_end_offset(partition_log(copy))};
     if (bounds_promotion_wait(ends) != WAIT_NOTHING)
         return;
     state_change(w->passive, MIRROR_PROMOTED, NULL);
