@@ -152,6 +152,9 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_txn 1798141313179              a batch that waited for the metadata finds a failed disk
 #   sim_tier 1798507446910             a torn snapshot is all that knows an idle producer
 #   sim_tier 1798521129185             an intact page is read wrongly twice, and is replaced
+#   sim_tier 1798547838309             the store ends in a gap of a replica's compacted log
+#   sim_tier 1798560904266             a first copy waits for an open transaction
+#   sim_tier 1798560917811             a replaced leader commits a marker, and compacts
 #   sim_flush 1798547838054            a full disk tears the journal's header
 #   sim_flush 1798547838539            a truncation syncs a file whose flush has just failed
 #   sim_mirror 1798547838336           an empty leader has a start that no follower has
@@ -175,6 +178,7 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_txn-1797510919494 sim_txn-1798140619502 sim_txn-1798141313179 sim_quorum-100086
              sim_quorum-100187 sim_quorum-1797508981292 sim_quorum-1798143568346
              sim_quorum-1810000002676 sim_tier-1798507446910 sim_tier-1798521129185
+             sim_tier-1798547838309 sim_tier-1798560904266 sim_tier-1798560917811
              sim_flush-1798547838054 sim_flush-1798547838539
              sim_mirror-1798547838336 sim_mirror-1798547838509 sim_mirror-1798547842455
              sim_mirror-1798547844488 sim_mirror-1798560001369 sim_mirror-1798560001370
