@@ -299,11 +299,19 @@ static void say_nothing(struct quorum *q)
         q->raft.tracer = NULL;
 }
 
+/* libraft 0.22.1 seeds rand() with the clock's millisecond. Nodes that start together on one
+ * machine would draw the same election timeouts, and split their votes again and again. */
+static void timeouts_seed(const struct quorum *q)
+{
+    srand((unsigned)clock_monotonic_us() + 0x9e3779b9U * (unsigned)q->options.node_id);
+}
+
 int raft_side_open(struct quorum *q)
 {
     int rv = raft_uv_init(&q->io, &q->loop, q->raft_dir, transport_raft(q->transport));
     if (rv != 0)
         return raft_failed(q, "init", rv);
+    timeouts_seed(q);
     q->io_start = q->io.start;
     q->io_send = q->io.send;
     q->io_snapshot_get = q->io.snapshot_get;
