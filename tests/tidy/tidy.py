@@ -240,7 +240,7 @@ def subsystems(tree):
 BANNED = {
     r"strcpy|strcat|stpcpy|sprintf|vsprintf|gets|strncpy|strncat": "snprintf, or struct slice",
     r"strtok|atoi|atol|atoll|atof|scanf|fscanf|vsscanf": "strtoll with every error checked",
-    r"rand|srand|random|drand48": "proto/base/rng.h",
+    r"rand|random|drand48": "proto/base/rng.h",
     r"system|popen|vfork|tmpnam|tempnam|mktemp": "nothing: no shells, no guessable names",
     r"gmtime|localtime|ctime|asctime|strerror_r|gethostbyname|inet_ntoa": "the re-entrant one",
     r"alloca|setjmp|longjmp|sigsetjmp|siglongjmp": "nothing",
@@ -252,6 +252,7 @@ BANNED_OUTSIDE = [ # calls, the files that may use them, what to use elsewhere
     (r"pcre2_\w+|regcomp|fnmatch", r"proto/text/regex\.c", "proto/text/regex.h"),
     (r"bufferevent_\w+", r"broker/core/http/", "recv into a buffer of the frame's size"),
     (r"pthread_create|pthread_mutex_\w+", r"proto/base/", "proto/base/thread.h"),
+    (r"srand", r"coord/quorum/quorum_raft\.c$", "proto/base/rng.h"), # libraft calls rand()
     (r"sem_wait", r"proto/base/", "semaphore_wait"),
     (r"pthread_cond_(timed)?wait", r"proto/base/|.*/(s3_request|quorum|loan|shelf|file_cache)\.c$",
      "proto/base/work_queue.h, or struct rest"),
