@@ -45,7 +45,8 @@ size_t group_consumer_bytes(const struct group_consumer *g)
         bytes += sizeof(*m) + 4 * PIECE_BYTES + 2 * m->id.size + m->instance_id.size +
                  m->rack.size + m->client_id.size + m->regex.size + m->principal.size +
                  consumer_names_bytes(&m->topics) + partitions * sizeof(struct set_partition) +
-                 protocols_bytes(m->classic.protocols, m->classic.protocols_count);
+                 protocols_bytes(m->classic.protocols, m->classic.protocols_count) +
+                 given_up_bytes(&m->given_up);
     }
     return bytes;
 }

@@ -49,6 +49,9 @@ struct group_kind {
     enum error_code (*check_commit)(const void *state, const struct image *img,
                                     const struct group_committer *who,
                                     const struct commit_offsets *c);
+    /* As group_consumer_lacks(). */
+    const struct given_up *(*lacks)(const void *state, struct slice member_id,
+                                    const struct command_offset *row);
     enum error_code (*check_fetch)(const void *state, struct slice member_id, int32_t epoch);
     bool (*subscribes)(const void *state, struct slice topic);
     /* Where a member keeps the time of groups_late_commits.c. NULL: there is no such member. */

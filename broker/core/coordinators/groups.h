@@ -74,7 +74,6 @@ struct group_committer {
     int32_t generation;
     bool group_must_exist; /* version 9 and later: an unknown group has its own error code */
     bool modern;           /* the client knows member epochs, or this is a transaction */
-    bool in_transaction;
 };
 /* Submits `c`, after setting its slot, if the member may commit. Otherwise done() is called at
  * once. A commit that is refused as late also ends its connection (groups_late_commits.c). */

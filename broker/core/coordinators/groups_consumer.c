@@ -56,6 +56,9 @@ static enum error_code heartbeat(struct groups *gs, struct slice id, struct host
         int32_t before = g->consumer->epoch;
         group_wait_park(in->token);
         group_consumer_heartbeat(g->consumer, in, &event, fx);
+        struct consumer_member *m = group_consumer_find(g->consumer, in->member_id);
+        if (m != NULL)
+            group_note_given_up(gs, id, &m->given_up);
         log_epoch(g, id, before);
         group_downgrade(gs, id, g, &event, fx);
     }

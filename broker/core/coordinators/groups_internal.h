@@ -172,6 +172,14 @@ void groups_consumer_leave(struct groups *gs, struct slice id, struct hosted_gro
 bool group_commit_is_late(struct groups *gs, struct group_slot *slot, struct slice member_id,
                           int64_t connected_us, const struct commit_offsets *c) HOLDS(slot->lock);
 
+/* Call it after a member's heartbeat, before another member can commit (groups_given_up.c). */
+void group_note_given_up(struct groups *gs, struct slice id, struct given_up *given_up);
+/* Removes a transaction's old offsets for partitions that its member does not have. Returns
+ * ERR_ILLEGAL_GENERATION if it has a new one. Call it after all other checks. */
+enum error_code group_drop_given_up(struct groups *gs, struct group_slot *slot, struct request *req,
+                                    struct slice member_id, struct commit_offsets *c)
+    HOLDS(slot->lock) MUST_CHECK;
+
 /* Sets *has if the group has committed offsets. */
 enum error_code group_has_offsets(struct groups *gs, struct slice id, bool *has) MUST_CHECK;
 

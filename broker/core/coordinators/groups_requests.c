@@ -234,9 +234,7 @@ static enum error_code check_consumer_commit(const struct groups *gs, const stru
                                  .epoch = who->generation,
                                  .modern = who->modern,
                                  .partitions = partitions.items,
-                                 .partitions_count = partitions.count,
-                                 .in_transaction = who->in_transaction,
-                                 .img = img};
+                                 .partitions_count = partitions.count};
     enum error_code err = group_consumer_check_commit(g->consumer, &in);
     partition_set_deinit(&partitions);
     image_unref(img);
@@ -369,11 +367,15 @@ void groups_commit_txn(struct groups *gs, struct request *req, const struct grou
     struct group_slot *slot = groups_slot(gs, c->commit.group);
     mutex_lock(&slot->lock);
     enum error_code err = check_txn_commit(gs, slot, &c->commit, who);
+    struct commit_txn_offsets kept = *c;
+    if (err == ERR_NONE)
+        err = group_drop_given_up(gs, slot, req, who->member_id, &kept.commit);
+    /* If no offset is left, the command still checks the producer and begins its transaction. */
     bool submit = err == ERR_NONE && c->commit.offsets_count > 0;
     if (submit) {
-        c->commit.slot = slot->number;
-        c->commit.slot_epoch = slot->epoch;
-        request_submit(req, COMMAND(commit_txn_offsets, c), COMMIT_MS, commit_done,
+        kept.commit.slot = slot->number;
+        kept.commit.slot_epoch = slot->epoch;
+        request_submit(req, COMMAND(commit_txn_offsets, &kept), COMMIT_MS, commit_done,
                        commit_wait_new(req, slot, c->commit.group, done));
     }
     mutex_unlock(&slot->lock);

@@ -102,8 +102,13 @@ static enum error_code check_commit(const void *state, const struct image *img,
                                     const struct commit_offsets *c)
 {
     (void)img;
-    return streams_group_check_commit(state, who->member_id, who->generation, who->modern,
-                                      who->in_transaction, c);
+    return streams_group_check_commit(state, who->member_id, who->generation, who->modern, c);
+}
+
+static const struct given_up *lacks(const void *state, struct slice member_id,
+                                    const struct command_offset *row)
+{
+    return streams_group_lacks(state, member_id, row);
 }
 
 static enum error_code check_fetch(const void *state, struct slice member_id, int32_t epoch)
@@ -138,6 +143,7 @@ const struct group_kind STREAMS_KIND = {
     .tick = tick,
     .revive = revive,
     .check_commit = check_commit,
+    .lacks = lacks,
     .check_fetch = check_fetch,
     .subscribes = subscribes,
     .connected_us = connected_us,
@@ -150,6 +156,10 @@ static void heartbeat(void *state, const struct kind_event *e, void *arg)
     struct streams_heartbeat *beat = arg;
     struct consumer_event event = configure(state, e);
     streams_group_heartbeat(state, beat, &event, e->fx);
+    struct streams_member *m =
+        map_find(&((struct streams_group *)state)->members, beat->in->member_id);
+    if (m != NULL)
+        group_note_given_up(e->gs, e->id, &m->given_up);
     vec_push(&e->fx->replies,
              ((struct group_reply){.kind = GROUP_REPLY_HEARTBEAT, .token = e->token}));
 }

@@ -79,7 +79,6 @@ HANDLER(txn_offset_commit)
         .instance_id = in->group_instance_id,
         .generation = in->generation_id_or_member_epoch,
         .modern = true,
-        .in_transaction = true,
     };
     groups_commit_txn(req->node->groups, req, &c->who, &c->command, committed);
 }

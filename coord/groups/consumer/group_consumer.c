@@ -224,22 +224,14 @@ void group_consumer_heartbeat(struct group_consumer *g, const struct consumer_he
 
 /* --- Offsets --- */
 
-static const struct set_partition *find_owned(const struct consumer_member *m,
-                                              const struct set_partition *p)
+const struct given_up *group_consumer_lacks(const struct group_consumer *g, struct slice member_id,
+                                            const struct image_topic *topic, int32_t partition)
 {
-    const struct set_partition *has = partition_set_find(&m->assigned, p->topic, p->index);
-    return has != NULL ? has : partition_set_find(&m->revoking, p->topic, p->index);
-}
-
-static enum error_code check_owner(const struct group_consumer *g, const struct consumer_member *m,
-                                   const struct consumer_commit *in)
-{
-    FOR_EACH (p, in->partitions, in->partitions_count) {
-        const struct image_topic *topic = image_find_topic_by_id(in->img, p->topic);
-        if (topic != NULL && find_owned(m, p) == NULL && consumer_member_wants(g, m, topic->name))
-            return ERR_STALE_MEMBER_EPOCH;
-    }
-    return ERR_NONE;
+    const struct consumer_member *m = group_consumer_find(g, member_id);
+    if (m == NULL || m->is_classic || topic == NULL ||
+        consumer_member_holds(m, topic->id, partition) != NULL)
+        return NULL;
+    return consumer_member_wants(g, m, topic->name) ? &m->given_up : NULL;
 }
 
 enum error_code group_consumer_check_commit(const struct group_consumer *g,
@@ -253,13 +245,13 @@ enum error_code group_consumer_check_commit(const struct group_consumer *g,
     if (!in->modern && !m->is_classic)
         return ERR_UNSUPPORTED_VERSION;
     if (in->epoch == m->epoch)
-        return in->in_transaction && !m->is_classic ? check_owner(g, m, in) : ERR_NONE;
+        return ERR_NONE;
     if (m->is_classic)
         return ERR_ILLEGAL_GENERATION;
     if (in->epoch > m->epoch || in->epoch < 0)
         return ERR_STALE_MEMBER_EPOCH;
     FOR_EACH (p, in->partitions, in->partitions_count) {
-        const struct set_partition *has = find_owned(m, p);
+        const struct set_partition *has = consumer_member_holds(m, p->topic, p->index);
         if (has == NULL || has->epoch > in->epoch)
             return ERR_STALE_MEMBER_EPOCH;
     }

@@ -21,6 +21,7 @@
 #pragma once
 
 #include "coord/groups/classic/group_classic.h"
+#include "coord/groups/given_up.h"
 #include "coord/image/image.h"
 #include "coord/metadata/partition_set.h"
 
@@ -78,6 +79,7 @@ struct consumer_member {
     int64_t session_deadline_ms;
     int64_t revoke_deadline_ms; /* GROUP_NEVER: it has nothing to give up */
     int64_t connected_us;       /* when the newest connection that it committed on was opened */
+    struct given_up given_up;
 };
 
 struct consumer_config {
@@ -190,17 +192,16 @@ struct consumer_commit {
     bool modern;   /* the version of the request has member epochs */
     const struct set_partition *partitions;
     size_t partitions_count;
-    bool in_transaction;
-    const struct image *img; /* for a transaction */
 };
 /* Checks whether these offsets may be committed. A member that does not know its newest epoch yet
- * may still commit for partitions that it had in its older epoch and still has (KIP-1251).
- *
- * The newest epoch does not prove that it has them. A client may report a partition as given up
- * before its application has taken it, and read it afterwards. So in a transaction, it has to own
- * each partition of the topics that it subscribes to. */
+ * may still commit for partitions that it had in its older epoch and still has (KIP-1251). */
 enum error_code group_consumer_check_commit(const struct group_consumer *g,
                                             const struct consumer_commit *in) MUST_CHECK;
+/* If the member subscribes to the topic but does not have the partition, this returns what it has
+ * given up, else NULL. The newest epoch does not prove that a member has a partition: a client may
+ * report one as given up before its application has taken it, and read it afterwards. */
+const struct given_up *group_consumer_lacks(const struct group_consumer *g, struct slice member_id,
+                                            const struct image_topic *topic, int32_t partition);
 /* Checks whether the member may fetch offsets. A null id with epoch -1 is allowed for any
  * client. */
 enum error_code group_consumer_check_fetch(const struct group_consumer *g, struct slice member_id,

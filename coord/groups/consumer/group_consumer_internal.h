@@ -97,6 +97,9 @@ void consumer_regexes_free(struct group_consumer *g);
  * partitions. */
 void consumer_reconcile(struct group_consumer *g, struct consumer_member *m,
                         const struct partition_set *owned, const struct consumer_event *event);
+/* Finds a partition that the member has, also if it was told to give it up. */
+const struct set_partition *consumer_member_holds(const struct consumer_member *m,
+                                                  struct uuid topic, int32_t partition);
 bool consumer_member_is_reconciled(const struct group_consumer *g, const struct consumer_member *m);
 
 /* --- Classic members (group_consumer_classic.c) --- */

@@ -96,6 +96,7 @@ static void member_free(struct consumer_member *m)
     partition_set_deinit(&m->assigned);
     partition_set_deinit(&m->revoking);
     partition_set_deinit(&m->target);
+    given_up_deinit(&m->given_up);
     free(m);
 }
 

@@ -6,6 +6,13 @@
  */
 #include "coord/groups/consumer/group_consumer_internal.h"
 
+const struct set_partition *consumer_member_holds(const struct consumer_member *m,
+                                                  struct uuid topic, int32_t partition)
+{
+    const struct set_partition *has = partition_set_find(&m->assigned, topic, partition);
+    return has != NULL ? has : partition_set_find(&m->revoking, topic, partition);
+}
+
 bool consumer_member_is_reconciled(const struct group_consumer *g, const struct consumer_member *m)
 {
     return m->state == CONSUMER_STABLE && m->epoch == g->assignment_epoch;
@@ -121,6 +128,16 @@ static bool differs(const struct before *b, const struct consumer_member *m)
            !partition_set_equal(&b->revoking, &m->revoking);
 }
 
+static void note_given_up(struct consumer_member *m, const struct partition_set *had,
+                          const struct image *img)
+{
+    FOR_EACH (p, had->items, m->is_classic ? 0 : had->count) {
+        const struct image_topic *topic = image_find_topic_by_id(img, p->topic);
+        if (topic != NULL && consumer_member_holds(m, p->topic, p->index) == NULL)
+            given_up_add(&m->given_up, topic->name, p->index);
+    }
+}
+
 void consumer_reconcile(struct group_consumer *g, struct consumer_member *m,
                         const struct partition_set *owned, const struct consumer_event *event)
 {
@@ -133,6 +150,8 @@ void consumer_reconcile(struct group_consumer *g, struct consumer_member *m,
         step(g, m, owned, event->img);
     if (differs(&before, m)) {
         consumer_member_changed(g, m);
+        note_given_up(m, &before.assigned, event->img);
+        note_given_up(m, &before.revoking, event->img);
         m->revoke_deadline_ms =
             m->state == CONSUMER_UNREVOKED ? event->now_ms + m->rebalance_timeout_ms : GROUP_NEVER;
     }

@@ -296,7 +296,7 @@ static bool had_task(const struct streams_group *g, const struct streams_member 
 }
 
 enum error_code streams_group_check_commit(const struct streams_group *g, struct slice member_id,
-                                           int32_t epoch, bool modern, bool in_transaction,
+                                           int32_t epoch, bool modern,
                                            const struct commit_offsets *c)
 {
     if (epoch < 0 && g->members.count == 0)
@@ -308,13 +308,19 @@ enum error_code streams_group_check_commit(const struct streams_group *g, struct
         return ERR_UNSUPPORTED_VERSION;
     if (epoch > m->epoch || epoch < 0)
         return ERR_STALE_MEMBER_EPOCH;
-    FOR_EACH (row, c->offsets, c->offsets_count) {
-        bool needs_task =
-            epoch < m->epoch || (in_transaction && streams_group_subscribes(g, row->topic));
-        if (needs_task && !had_task(g, m, epoch, row))
+    FOR_EACH (row, c->offsets, epoch < m->epoch ? c->offsets_count : 0)
+        if (!had_task(g, m, epoch, row))
             return ERR_STALE_MEMBER_EPOCH;
-    }
     return ERR_NONE;
+}
+
+const struct given_up *streams_group_lacks(const struct streams_group *g, struct slice member_id,
+                                           const struct command_offset *row)
+{
+    const struct streams_member *m = map_find(&g->members, member_id);
+    if (m == NULL || !streams_group_subscribes(g, row->topic) || had_task(g, m, INT32_MAX, row))
+        return NULL;
+    return &m->given_up;
 }
 
 enum error_code streams_group_check_fetch(const struct streams_group *g, struct slice member_id,

@@ -79,6 +79,7 @@ struct streams_member {
     int64_t session_deadline_ms;
     int64_t revoke_deadline_ms; /* GROUP_NEVER: it has nothing to give up */
     int64_t connected_us;       /* when the newest connection that it committed on was opened */
+    struct given_up given_up;
 };
 
 struct streams_config {
@@ -136,13 +137,16 @@ int streams_group_tick(struct streams_group *g, const struct consumer_event *eve
 int64_t streams_group_deadline(const struct streams_group *g);
 void streams_group_revive(struct streams_group *g, int64_t now_ms);
 
+struct command_offset;
 struct commit_offsets;
 /* A member that does not know its newest epoch yet may still commit for active tasks that it had in
- * its older epoch and still has. `modern`: the request's version has member epochs. A transaction
- * needs the task in any epoch, as in group_consumer_check_commit(). */
+ * its older epoch and still has. `modern`: the request's version has member epochs. */
 enum error_code streams_group_check_commit(const struct streams_group *g, struct slice member_id,
-                                           int32_t epoch, bool modern, bool in_transaction,
+                                           int32_t epoch, bool modern,
                                            const struct commit_offsets *c) MUST_CHECK;
+/* As group_consumer_lacks(). */
+const struct given_up *streams_group_lacks(const struct streams_group *g, struct slice member_id,
+                                           const struct command_offset *row);
 /* A null id with epoch -1 is allowed for any client. */
 enum error_code streams_group_check_fetch(const struct streams_group *g, struct slice member_id,
                                           int32_t epoch) MUST_CHECK;

@@ -38,6 +38,7 @@ static void member_free(struct streams_member *m)
     partition_set_deinit(&m->assigned);
     partition_set_deinit(&m->revoking);
     partition_set_deinit(&m->target);
+    given_up_deinit(&m->given_up);
     vec_deinit(&m->offsets);
     vec_deinit(&m->end_offsets);
     free(m);
@@ -188,7 +189,7 @@ size_t streams_group_bytes(const struct streams_group *g)
         size_t tasks = m->assigned.count + m->revoking.count + m->target.count;
         bytes += sizeof(*m) + 4 * PIECE_BYTES + 2 * m->id.size + m->instance_id.size +
                  m->rack.size + m->client_id.size + m->process_id.size + m->host.size +
-                 tasks * sizeof(struct set_partition) +
+                 tasks * sizeof(struct set_partition) + given_up_bytes(&m->given_up) +
                  (m->offsets.count + m->end_offsets.count) * sizeof(struct task_offset);
         FOR_EACH (tag, m->tags.items, m->tags.count)
             bytes += PIECE_BYTES + tag->key.size + tag->value.size;

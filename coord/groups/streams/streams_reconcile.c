@@ -99,6 +99,21 @@ static bool take_free(const struct streams_group *g, struct streams_member *m)
     return took;
 }
 
+/* Notes the inputs of the active tasks in `had` that the member no longer has. */
+static void note_given_up(const struct streams_group *g, struct streams_member *m,
+                          const struct partition_set *had)
+{
+    FOR_EACH (task, had->items, had->count) {
+        int32_t position = task_subtopology(task);
+        if (task_role(task) != TASK_ACTIVE || has(m, TASK_ACTIVE, task) ||
+            position >= g->topology->subtopologies_count)
+            continue;
+        const struct streams_subtopology *s = &g->topology->subtopologies[position];
+        FOR_EACH (input, s->inputs, s->inputs_count)
+            given_up_add(&m->given_up, (*input)->name, task->index);
+    }
+}
+
 bool streams_reconcile(struct streams_group *g, struct streams_member *m,
                        const struct partition_set *owned, int64_t now_ms)
 {
@@ -106,6 +121,9 @@ bool streams_reconcile(struct streams_group *g, struct streams_member *m,
         return false;
     enum consumer_state state = m->state;
     int32_t epoch = m->epoch;
+    struct partition_set had = {0};
+    partition_set_copy(&had, &m->assigned);
+    partition_set_add(&had, &m->revoking);
     revoke(m);
     bool moved = m->revoking.count > 0;
     if (still_owns(owned, &m->revoking)) {
@@ -117,6 +135,8 @@ bool streams_reconcile(struct streams_group *g, struct streams_member *m,
         moved |= take_free(g, m);
         m->epoch = g->assignment_epoch;
     }
+    note_given_up(g, m, &had);
+    partition_set_deinit(&had);
     if (m->epoch != epoch)
         m->previous_epoch = epoch;
     if (moved)

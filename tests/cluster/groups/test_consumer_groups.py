@@ -1,10 +1,10 @@
 """Consumer protocol groups whose coordinator dies (C57): what members were told stays valid."""
 import pytest
 
-import messages
 from millrace_cluster import until
-from raw import api, consumer_groups
+from raw import consumer_groups
 from raw.consumer_groups import Member
+from txn_offsets import TxnOffsets
 
 MOVED = (14, 15, 16)  # coordinator is loading, not available, or another node
 ILLEGAL_GENERATION = 22
@@ -52,31 +52,36 @@ def settle(cluster, group, members):
     until(stable, what="a stable group")
 
 
-def test_a_transaction_commits_no_offset_of_a_partition_that_another_member_has(shared):
-    """After a failed heartbeat, librdkafka reports what its application has taken, which may be
-    nothing yet. The application still gets the earlier assignment, with the newest epoch."""
-    topic, other, group = shared.create_topic("owners", 2), shared.create_topic("unread"), "owners"
+@pytest.mark.parametrize("coordinator_moves", [False, True])
+def test_a_transaction_may_repeat_an_old_offset_of_another_member_but_claim_no_records(
+        shared, coordinator_moves):
+    """Many programs never remove an entry from their map of offsets. And after a failed heartbeat,
+    librdkafka reports a partition as given up that its application still reads."""
+    group = f"owners-{coordinator_moves}"
+    topic, other = shared.create_topic(group, 2), shared.create_topic(f"{group}-unread")
     one, two = members_of(shared, group, topic, 2)
     until(lambda: one.join().error == 0 and len(one.partitions()) == 2)
     until(lambda: two.join().error == 0)
     assert one.beat().error == 0  # it is told to give one up
     (_, kept), = one.partitions()
-    with coordinator(shared, group) as conn:
-        producer = api.init_producer_id(conn, 4, group, 60000)
-
-        def commit(name, partition):
-            offset = {"partition_index": partition, "committed_offset": 1}
-            return messages.ask(
-                conn, "TxnOffsetCommit", 5, transactional_id=group, group_id=group,
-                producer_id=producer.id, producer_epoch=producer.epoch, member_id=one.name,
-                generation_id_or_member_epoch=one.epoch,
-                topics=[{"name": name, "partitions": [offset]}]
-            )["topics"][0]["partitions"][0]["error_code"]
-        assert commit(topic, 1 - kept) == 0
-        assert one.beat(owned=[]).error == 0
-        assert beat(two).error == 0 and len(two.partitions()) == 1
-        assert commit(topic, 1 - kept) == ILLEGAL_GENERATION
-        assert commit(topic, kept) == commit(other, 0) == 0
+    lost = 1 - kept
+    work = TxnOffsets(shared, group)
+    assert work.commit(one.name, one.epoch, {(topic, lost): 10}) == 0
+    settle(shared, group, [one, two])
+    if coordinator_moves:
+        shared.kill(node := shared.coordinator(group))
+        shared.start(node)
+    else:  # the new owner's progress excuses nothing
+        assert work.commit(two.name, two.epoch, {(topic, lost): 15}) == 0
+    newest = work.committed(topic, lost)
+    assert work.commit(one.name, one.epoch, {(topic, lost): 11}) == ILLEGAL_GENERATION
+    assert work.commit(one.name, one.epoch, {(topic, lost): 9}) == 0
+    assert work.commit(one.name, one.epoch,
+                       {(topic, lost): 10, (topic, kept): 3, (other, 0): 4}) == 0
+    assert [work.committed(*at) for at in ((topic, lost), (topic, kept), (other, 0))] == [
+        newest, 3, 4]
+    assert (f"group={group} member={one.name} topic={topic} partition={lost} offset=11"
+            in shared.log(shared.coordinator(group)))
 
 
 def test_c57_members_epochs_and_assignments_outlive_their_coordinator(shared):

@@ -9,9 +9,11 @@ from console_api import Api
 from messages import ask
 from millrace_cluster import until
 from raw.streams_groups import Members, internal, subtopology, word_count
+from txn_offsets import TxnOffsets
 
 MOVED = {14, 15, 16}
 UNKNOWN_MEMBER_ID, UNSUPPORTED_VERSION, MISSING_INTERNAL_TOPICS = 25, 35, 3
+ILLEGAL_GENERATION = 22
 OF_GROUP, SAFE_DOWNGRADE = 32, 2
 
 
@@ -44,6 +46,25 @@ def describe(cluster, group):
 def settle(cluster, group, members, *names):
     until(lambda: all(members.beat(name)["error_code"] == 0 for name in names)
           and describe(cluster, group)["group_state"] == "Stable")
+
+
+def test_a_transaction_may_repeat_an_old_offset_of_another_task_but_claim_no_records(shared):
+    topic = shared.create_topic("claims-in", 2)
+    members, work = members_of(shared, "claims", [subtopology("0", [topic])]), TxnOffsets(
+        shared, "claims")
+
+    def commit(name, offsets):
+        return work.commit(name, members.epochs[name], {(topic, p): o for p, o in offsets.items()})
+
+    members.join("a")
+    settle(shared, "claims", members, "a")
+    assert commit("a", {0: 10, 1: 10}) == 0
+    members.join("b")
+    settle(shared, "claims", members, "a", "b")  # partition 1 goes to the second member
+    assert commit("b", {1: 15}) == 0
+    assert commit("a", {0: 11, 1: 11}) == ILLEGAL_GENERATION
+    assert commit("a", {0: 12, 1: 10}) == 0
+    assert [work.committed(topic, p) for p in (0, 1)] == [12, 15]
 
 
 def test_members_keep_their_tasks_and_epochs_when_the_coordinator_is_killed(shared):

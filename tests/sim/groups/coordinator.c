@@ -211,7 +211,7 @@ static void commit(struct world *w, struct letter *l)
 {
     struct node *node = &w->nodes[l->node];
     struct set_partition at = {topic_of(log_known(w, l->node)->img)->id, l->partition, 0};
-    struct consumer_commit in = {slice_from_text(l->name), l->epoch, true, &at, 1, false, NULL};
+    struct consumer_commit in = {slice_from_text(l->name), l->epoch, true, &at, 1};
     enum error_code err = w->plan.classic
                               ? group_classic_check_commit(&node->classic, in.member_id, SLICE_NULL,
                                                            l->epoch, w->now_ms)

@@ -117,26 +117,7 @@ static enum error_code commit(struct streams_kit *k, int i, int32_t epoch, const
 {
     struct command_offset row = {.topic = slice_from_text(topic), .partition = partition};
     struct commit_offsets c = {.offsets = &row, .offsets_count = 1};
-    return streams_group_check_commit(&k->g, slice_from_text(k->members[i].id), epoch, true, false,
-                                      &c);
-}
-
-TEST(a_transaction_commits_only_for_the_tasks_of_its_member)
-{
-    struct streams_kit *k = counting(2, 1, 0);
-    sk_settle(k, 0, 1);
-    sk_settle(k, 0, 2); /* partition 1 goes to the second member */
-    struct command_offset rows[] = {
-        {.topic = SLICE("r")}, {.topic = SLICE("other")}, {.topic = SLICE("r"), .partition = 1}};
-    struct commit_offsets own = {.offsets = rows, .offsets_count = 2};
-    struct commit_offsets all = {.offsets = rows, .offsets_count = 3};
-    struct slice id = slice_from_text(k->members[0].id);
-    int32_t epoch = k->members[0].epoch;
-    assert_int_equal(streams_group_check_commit(&k->g, id, epoch, true, true, &own), ERR_NONE);
-    assert_int_equal(streams_group_check_commit(&k->g, id, epoch, true, false, &all), ERR_NONE);
-    assert_int_equal(streams_group_check_commit(&k->g, id, epoch, true, true, &all),
-                     ERR_STALE_MEMBER_EPOCH);
-    sk_free(k);
+    return streams_group_check_commit(&k->g, slice_from_text(k->members[i].id), epoch, true, &c);
 }
 
 TEST(an_older_epoch_commits_only_for_tasks_that_it_has_kept_since)
@@ -343,7 +324,6 @@ int main(void)
         cmocka_unit_test(a_task_of_a_lost_member_goes_to_its_standby),
         cmocka_unit_test(after_a_restart_tasks_go_where_their_stores_are),
         cmocka_unit_test(an_older_epoch_commits_only_for_tasks_that_it_has_kept_since),
-        cmocka_unit_test(a_transaction_commits_only_for_the_tasks_of_its_member),
         cmocka_unit_test(a_member_that_keeps_its_tasks_is_removed_after_its_rebalance_timeout),
         cmocka_unit_test(a_static_member_comes_back_to_its_tasks_without_a_new_epoch),
         cmocka_unit_test(endpoints_are_sent_when_they_change_also_by_a_new_coordinator),
