@@ -192,9 +192,11 @@ bool mirror_may_end_in_gap(const struct partition *p, const struct batch_header 
     if (!mirror_is_gap_marker(next) || p->mirror.has_followed || p->node_id < 0 ||
         (!partition_is_mirrored(p) && m->own_epoch == 0))
         return false;
-    return (m->lost_end_offset == 0 || end < m->lost_offset) &&
-           end > MAX(log_start_offset(p->log), log_cleaned_offset(p->log)) &&
-           !node_in(p->state.isr, p->state.isr_count, p->node_id);
+    /* A replica that may lead next has to keep all that is committed, and may not know how much
+     * that is. Below its own watermark no replica has a batch that the leader has left out. */
+    bool may_lead = p->state.eligible || node_in(p->state.isr, p->state.isr_count, p->node_id);
+    return (m->lost_end_offset == 0 || end < m->lost_offset) && !may_lead &&
+           end > MAX(p->high_watermark, MAX(log_start_offset(p->log), log_cleaned_offset(p->log)));
 }
 
 static void filler_build(struct buffer *out, int64_t offset, int64_t end_offset, int32_t epoch,

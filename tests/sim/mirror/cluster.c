@@ -170,6 +170,8 @@ void node_apply(struct cluster *c, int n)
                                     .isr_count = p->isr_count,
                                     .successor = {p->successor >= 0, false, p->successor},
                                     .mirror = mirroring_of(c->img, topic, 0, c->w->now_ms)};
+    FOR_EACH (id, p->elr, p->elr_count)
+        state.eligible |= *id == n;
     memcpy(state.replicas, p->replicas, sizeof(int32_t) * (size_t)p->replicas_count);
     memcpy(state.isr, p->isr, sizeof(int32_t) * (size_t)p->isr_count);
     for (int i = 0; i < p->replicas_count; i++)

@@ -128,6 +128,55 @@ static void a_smaller_loss_takes_the_last_batch_with_it(void **state)
     partition_free(p);
 }
 
+/* Returns where a follower with six records ends after it was sent the marker of a lost range. */
+static int64_t end_after_marker(bool eligible, int64_t high_watermark)
+{
+    struct partition *p = leader_with_transactions();
+    struct partition_effects fx = {0};
+    struct partition_state s = {
+        .leader = 2,
+        .leader_epoch = 2,
+        .partition_epoch = 2,
+        .replicas = {1, 2, 3},
+        .replicas_count = 3,
+        .isr = {2},
+        .isr_count = 1,
+        .eligible = eligible,
+        .mirror = {WRITERS_SOURCE, .lost_offset = 20, .lost_end_offset = 30}};
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    struct fetched answer = {
+        .leader_epoch = 2, .high_watermark = high_watermark, .diverging_epoch = -1};
+    assert_int_equal(partition_fetched(p, &answer, 1, &fx), ERR_NONE);
+    struct buffer marker = {0};
+    batch_build_control(&marker, 0, 0, &(struct control_record){CONTROL_ABORT, 0},
+                        BATCH_NO_TIMESTAMP);
+    batch_set_offset_and_epoch(marker.data, 6, 0);
+    answer.records = buffer_slice(&marker);
+    assert_int_equal(partition_fetched(p, &answer, 1, &fx), ERR_NONE);
+    int64_t end = log_end_offset(partition_log(p));
+    buffer_deinit(&marker);
+    partition_free(p);
+    return end;
+}
+
+static void an_eligible_follower_keeps_its_last_batch_before_a_lost_range(void **state)
+{
+    (void)state;
+    assert_int_equal(end_after_marker(true, 4), 7);
+}
+
+static void a_follower_keeps_a_committed_batch_before_a_lost_range(void **state)
+{
+    (void)state;
+    assert_int_equal(end_after_marker(false, 6), 7);
+}
+
+static void another_follower_fetches_its_last_batch_again_before_a_lost_range(void **state)
+{
+    (void)state;
+    assert_int_equal(end_after_marker(false, 4), 4);
+}
+
 static void own_records_in_a_lost_range_stay(void **state)
 {
     (void)state;
@@ -210,6 +259,9 @@ int main(void)
         LOG_TEST(a_new_start_is_committed_when_all_that_may_lead_have_it),
         LOG_TEST(a_loss_with_an_offset_for_each_marker_cuts_nothing),
         LOG_TEST(a_smaller_loss_takes_the_last_batch_with_it),
+        LOG_TEST(an_eligible_follower_keeps_its_last_batch_before_a_lost_range),
+        LOG_TEST(a_follower_keeps_a_committed_batch_before_a_lost_range),
+        LOG_TEST(another_follower_fetches_its_last_batch_again_before_a_lost_range),
         LOG_TEST(own_records_in_a_lost_range_stay),
         LOG_TEST(a_source_tells_where_an_epoch_before_all_of_its_own_ended),
         FAIL_ONCE_TEST(a_cut_into_compacted_records_empties_the_log_despite_a_crash),
