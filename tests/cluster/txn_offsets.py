@@ -38,8 +38,9 @@ class TxnOffsets:
             error, = {p["error_code"] for topic in answer["topics"] for p in topic["partitions"]}
             return error
         error = self._final(send, int)
-        assert self._final(
-            lambda conn: ask(conn, "EndTxn", 5, **who, committed=error == 0)["error_code"], int) == 0
+        ended = self._final(lambda conn: ask(conn, "EndTxn", 5, **who, committed=error == 0),
+                            lambda answer: answer["error_code"])
+        assert ended["error_code"] == 0
         return error
 
     def committed(self, topic, partition):
