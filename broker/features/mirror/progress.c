@@ -4,8 +4,6 @@
 #include "broker/features/mirror/control.h"
 #include "broker/features/mirror/metadata/choice.h"
 
-#define LATEST (-1)
-
 struct place {
     struct uuid topic_id;
     int32_t index;
@@ -65,7 +63,8 @@ const struct mirror_progress_partition *progress_find(const struct progress *p,
 
 static const struct list_offsets_request *question_make(struct mirror_task *task, int32_t broker,
                                                         const struct source_ends *all,
-                                                        int32_t count, bool stable)
+                                                        int32_t count, bool stable,
+                                                        int64_t timestamp)
 {
     struct list_offsets_request *in = TASK_ARRAY(task, struct list_offsets_request, 1);
     *in = (struct list_offsets_request){-1, stable,
@@ -79,7 +78,7 @@ static const struct list_offsets_request *question_make(struct mirror_task *task
                 topic = (struct list_offsets_topic){
                     ends->topic->name, list_offsets_partition_array(&task->arena, ends->count), 0};
             topic.partitions[topic.partitions_count++] =
-                (struct list_offsets_partition){p->partition_index, p->leader_epoch, LATEST};
+                (struct list_offsets_partition){p->partition_index, p->leader_epoch, timestamp};
         }
         if (topic.partitions_count > 0)
             in->topics[in->topics_count++] = topic;
@@ -98,8 +97,9 @@ static void ends_take(const struct map *by_name, const struct list_offsets_respo
     }
 }
 
-struct source_ends *source_ends_read(struct mirror_task *task, const struct metadata_response *m,
-                                     const struct image_topic **topics, int32_t count, bool stable)
+static struct source_ends *offsets_read(struct mirror_task *task, const struct metadata_response *m,
+                                        const struct image_topic **topics, int32_t count,
+                                        bool stable, int64_t timestamp)
 {
     struct source_ends *all = TASK_ARRAY(task, struct source_ends, count);
     struct question *questions = TASK_ARRAY(task, struct question, m->brokers_count);
@@ -110,7 +110,7 @@ struct source_ends *source_ends_read(struct mirror_task *task, const struct meta
     FOR_EACH (source, m->topics, m->topics_count) {
         struct source_ends *ends = map_find(&by_name, source->name);
         if (ends == NULL || source->error_code != ERR_NONE ||
-            !choice_is_source(topics[ends - all], source->topic_id))
+            (timestamp == ENDS_LATEST && !choice_is_source(topics[ends - all], source->topic_id)))
             continue;
         *ends = (struct source_ends){source, source->partitions_count,
                                      TASK_ARRAY(task, int64_t, source->partitions_count)};
@@ -118,7 +118,8 @@ struct source_ends *source_ends_read(struct mirror_task *task, const struct meta
             *offset = -1;
     }
     FOR_EACH (b, m->brokers, m->brokers_count) {
-        const struct list_offsets_request *in = question_make(task, b->node_id, all, count, stable);
+        const struct list_offsets_request *in =
+            question_make(task, b->node_id, all, count, stable, timestamp);
         if (in->topics_count > 0)
             questions[asked++] = (struct question){.broker = b->node_id, .in = in};
     }
@@ -128,4 +129,16 @@ struct source_ends *source_ends_read(struct mirror_task *task, const struct meta
             ends_take(&by_name, q->out);
     map_deinit(&by_name);
     return all;
+}
+
+struct source_ends *source_ends_read(struct mirror_task *task, const struct metadata_response *m,
+                                     const struct image_topic **topics, int32_t count, bool stable)
+{
+    return offsets_read(task, m, topics, count, stable, ENDS_LATEST);
+}
+
+struct source_ends *source_starts_read(struct mirror_task *task, const struct metadata_response *m,
+                                       const struct image_topic **topics, int32_t count)
+{
+    return offsets_read(task, m, topics, count, false, ENDS_EARLIEST);
 }

@@ -18,6 +18,9 @@ void progress_deinit(struct progress *p);
 const struct mirror_progress_partition *progress_find(const struct progress *p,
                                                       struct uuid topic_id, int32_t index);
 
+#define ENDS_LATEST   (-1) /* timestamps of ListOffsets */
+#define ENDS_EARLIEST (-2)
+
 /* A topic at the source. */
 struct source_ends {
     const struct metadata_topic_result *topic; /* NULL: it is gone, or has another id */
@@ -29,3 +32,6 @@ struct source_ends {
  * for these topics. The result is in their order. */
 struct source_ends *source_ends_read(struct mirror_task *task, const struct metadata_response *m,
                                      const struct image_topic **topics, int32_t count, bool stable);
+/* Reads the log starts of the source's topics with these names, whatever their ids are. */
+struct source_ends *source_starts_read(struct mirror_task *task, const struct metadata_response *m,
+                                       const struct image_topic **topics, int32_t count);

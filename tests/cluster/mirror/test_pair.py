@@ -6,7 +6,7 @@ import pytest
 import backups
 import moves
 from millrace_cluster import until
-from raw import groups
+from raw import api, groups, records
 from tiers import Tier, tier_settings
 
 LOADING = 14
@@ -268,3 +268,40 @@ def test_a_queue_that_is_reset_after_the_promotion_stays_so(sites):
         east.commit(group, "orders", 1)
         until(lambda group=group: west.committed(group, "orders").offset == 1, 60)
     assert west.work("workers", "orders", 1) == ["0"]
+
+
+@pytest.mark.parametrize("keeps", [True, False])
+def test_a_reversal_deletes_old_records_that_the_other_site_lacks_only_if_told(sites, keeps):
+    east, west = sites
+    west.mirror("create")
+    west.await_values("orders", range(10))
+    west.mirror("failover", "--yes")
+    with east.cluster.connect(1) as conn:  # as its retention does after a long outage
+        assert api.delete_records(conn, "orders", 6) == (6, 0)
+    east.mirror("failback", "--yes")
+    for words in ["--dry-run"], ["--yes"]:
+        assert "orders has up to 6 old offsets" in west.mirror("reverse", *words, status=1)
+    assert west.send("orders", [10]) == []
+    if keeps:
+        east.mirror("set", "--keep-longer")
+    said = west.mirror("reverse", "--yes", *([] if keeps else ["--accept", "lost:orders"]))
+    assert ("orders has up to 6 old offsets" in said) != keeps
+    assert east.send("orders", [11]) == []
+    west.await_values("orders", range(0 if keeps else 6, 12))
+
+
+def test_a_reversal_does_not_count_old_records_that_have_expired(sites):
+    east, west = sites
+    east.create("old", retention_ms=3600000)
+    with east.cluster.connect(1) as conn:
+        for age_ms in 7200000, 7200000, 0:  # one segment, which retention keeps as a whole
+            batch = records.batch([b"v"], timestamps=[records.now_ms() - age_ms])
+            assert api.produce(conn, "old", batch).error == 0
+    west.mirror("create")
+    west.await_values("old", "vvv")
+    with west.cluster.connect(1) as conn:
+        west.mirror("promote", "--yes")
+        assert api.delete_records(conn, "old", 2) == (2, 0)
+    assert "old offsets" not in east.mirror("failback", "--dry-run")
+    east.set("old", "retention.ms", "-1")
+    assert "old has up to 2 old offsets" in east.mirror("failback", "--yes")

@@ -11,6 +11,7 @@
 #include "broker/features/mirror/metadata/queue_starts.h"
 #include "broker/features/mirror/promotion/cuts.h"
 #include "broker/features/mirror/promotion/promote.h"
+#include "broker/features/mirror/promotion/starts.h"
 #include "broker/features/mirror/schemas/follow.h"
 #include "coord/image/image_tier.h"
 #include "proto/base/clock.h"
@@ -483,9 +484,14 @@ bool sites_turn(struct mirror_task *task, struct turn *turn)
     size_t said = task->findings.count;
     if (plans_make(&t) == NULL)
         return false;
+    if (!turn->dry)
+        task->findings.count = said; /* it is counted again when nobody writes */
+    /* The site that takes the writes decides what is deleted. */
+    bool decides = turn->reverses && step == STEP_SEAL;
+    if (!starts_compare(task, turn->topics, turn->count, decides, turn->accepted))
+        return false;
     if (turn->dry)
         return true;
-    task->findings.count = said; /* it is counted again when nobody writes */
     enum pair_role role = pair_role(task->img, task->mirror);
     if (!creates && (role == ROLE_PROMOTED || role == ROLE_FAILED_OVER))
         ledger_clear(task); /* it is left from an earlier change of sides */

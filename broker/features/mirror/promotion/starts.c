@@ -1,0 +1,142 @@
+/* See starts.h. */
+#include "broker/features/mirror/promotion/starts.h"
+
+#include "broker/core/config/topic_settings.h"
+#include "broker/features/mirror/metadata/copy.h"
+#include "broker/features/mirror/progress.h"
+#include "coord/compare/compare.h"
+
+#define LIST_OFFSETS_VERSION 5
+
+/* What ListOffsets has to ask for to find the first record that retention keeps here. */
+static int64_t kept_from(const struct mirror_task *task, const struct image_topic *topic)
+{
+    struct partition_config c;
+    topic_partition_config(task->parts->config, task->img, topic, &c);
+    int64_t now_ms = self_wall_ms(task->parts->self);
+    bool expires = c.log.delete_enabled && c.log.retention_ms >= 0 && c.log.retention_ms < now_ms;
+    return expires ? now_ms - c.log.retention_ms : ENDS_EARLIEST;
+}
+
+static struct list_offsets_topic topic_question(struct mirror_task *task, int32_t broker,
+                                                const struct image_topic *topic,
+                                                const struct source_ends *theirs)
+{
+    struct list_offsets_topic t = {.name = topic->name};
+    int64_t timestamp = 0;
+    for (int32_t i = 0; i < MIN(topic->partitions_count, theirs->count); i++) {
+        const struct image_partition *p = &topic->partitions[i];
+        if (p->leader != broker || theirs->offsets[i] <= 0)
+            continue;
+        if (t.partitions == NULL) {
+            t.partitions = list_offsets_partition_array(&task->arena, topic->partitions_count);
+            timestamp = kept_from(task, topic);
+        }
+        t.partitions[t.partitions_count++] =
+            (struct list_offsets_partition){i, p->leader_epoch, timestamp};
+    }
+    return t;
+}
+
+/* Fills `kept`: topic's name -> the first offset of each partition that retention keeps here.
+ * INT64_MAX: it keeps none. -1: not known, or not asked because the other site begins at 0. */
+static void kept_read(struct mirror_task *task, const struct image_topic **topics, int32_t count,
+                      const struct source_ends *theirs, struct map *kept)
+{
+    struct question *asked = TASK_ARRAY(task, struct question, task->img->brokers_count);
+    size_t asked_count = 0;
+    FOR_EACH (topic, topics, count) {
+        int64_t *offsets = TASK_ARRAY(task, int64_t, (*topic)->partitions_count);
+        FOR_EACH (offset, offsets, (*topic)->partitions_count)
+            *offset = -1;
+        map_put(kept, (*topic)->name, offsets);
+    }
+    FOR_EACH (b, task->img->brokers, task->img->brokers_count) {
+        struct list_offsets_request *in = TASK_ARRAY(task, struct list_offsets_request, 1);
+        *in = (struct list_offsets_request){-1, .topics =
+                                                    list_offsets_topic_array(&task->arena, count)};
+        for (int32_t i = 0; i < count; i++) {
+            struct list_offsets_topic t =
+                topic_question(task, (*b)->node_id, topics[i], &theirs[i]);
+            if (t.partitions_count > 0)
+                in->topics[in->topics_count++] = t;
+        }
+        if (in->topics_count > 0)
+            asked[asked_count++] =
+                (struct question){(*b)->node_id, in, .version = LIST_OFFSETS_VERSION};
+    }
+    task_ask_peers(task, API_LIST_OFFSETS, asked, asked_count);
+    FOR_EACH (q, asked, asked_count) {
+        const struct list_offsets_response *out = q->out;
+        FOR_EACH (t, out != NULL ? out->topics : NULL, out != NULL ? out->topics_count : 0) {
+            int64_t *offsets = map_find(kept, t->name);
+            const struct image_topic *topic = image_find_topic(task->img, t->name);
+            FOR_EACH (p, t->partitions, offsets != NULL ? t->partitions_count : 0)
+                if (p->error_code == ERR_NONE && image_find_partition(topic, p->partition_index))
+                    offsets[p->partition_index] = p->offset >= 0 ? p->offset : INT64_MAX;
+        }
+    }
+}
+
+static bool loss_tell(struct mirror_task *task, struct slice name, struct slice sentence,
+                      bool refuses, struct slice accepted)
+{
+    if (refuses && !compare_is_accepted(accepted, name))
+        return task_problem(task,
+                            "Nothing was changed. " SLICE_FMT
+                            " To keep them here, run millrace mirror set with --keep-longer in "
+                            "the other cluster. To give them up, add --accept " SLICE_FMT ".",
+                            SLICE_ARG(sentence), SLICE_ARG(name));
+    task_note(task, "At the start: " SLICE_FMT, SLICE_ARG(sentence));
+    return true;
+}
+
+static bool topic_compare(struct mirror_task *task, const struct image_topic *topic,
+                          const struct source_ends *theirs, const int64_t *kept, bool refuses,
+                          struct slice accepted)
+{
+    long long lost = 0;
+    int32_t unknown = theirs->topic == NULL ? topic->partitions_count : 0;
+    for (int32_t i = 0; i < MIN(topic->partitions_count, theirs->count); i++) {
+        if (theirs->offsets[i] < 0 || (theirs->offsets[i] > 0 && kept[i] < 0))
+            unknown++;
+        else if (theirs->offsets[i] > 0 && kept[i] < theirs->offsets[i])
+            lost += theirs->offsets[i] - kept[i];
+    }
+    struct arena *arena = &task->arena;
+    struct slice name = arena_printf(arena, "lost:" SLICE_FMT, SLICE_ARG(topic->name));
+    if (unknown > 0)
+        return loss_tell(task, name,
+                         arena_printf(arena,
+                                      "Topic " SLICE_FMT " may have old records that the other "
+                                      "cluster lacks: the leaders of %d partitions do not answer. "
+                                      "Following it deletes such records.",
+                                      SLICE_ARG(topic->name), unknown),
+                         refuses, accepted);
+    return lost == 0 ||
+           loss_tell(task, name,
+                     arena_printf(arena,
+                                  "Topic " SLICE_FMT " has up to %lld old offsets that the other "
+                                  "cluster no longer has. Following it deletes them.",
+                                  SLICE_ARG(topic->name), lost),
+                     refuses, accepted);
+}
+
+bool starts_compare(struct mirror_task *task, const struct image_topic **topics, int32_t count,
+                    bool refuses, struct slice accepted)
+{
+    if (count == 0 || slice_equals_text(mirror_setting(task->mirror, MIRROR_KEEP_LONGER), "true"))
+        return true;
+    const struct metadata_response *m = topics_ask(task, topics, count, false);
+    if (m == NULL)
+        return false;
+    const struct source_ends *theirs = source_starts_read(task, m, topics, count);
+    struct map kept = {0};
+    bool good = true;
+    kept_read(task, topics, count, theirs, &kept);
+    for (int32_t i = 0; i < count; i++)
+        good &= topic_compare(task, topics[i], &theirs[i], map_find(&kept, topics[i]->name),
+                              refuses, accepted);
+    map_deinit(&kept);
+    return good;
+}
