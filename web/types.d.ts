@@ -52,7 +52,7 @@ interface Broker extends Traffic {
   id: number;
   address: string;
   rack: string | null;
-  state: "up" | "down" | "stopping" | "draining";
+  state: "up" | "down" | "stopping" | "draining" | "unreachable" | "unknown";
   demoted: boolean;
   controller: boolean;
   voter: boolean;
@@ -81,7 +81,7 @@ interface Partition {
   partition: number;
   leader: number | null;
   leader_epoch: number;
-  state: "good" | "behind" | "moving" | "offline";
+  state: "good" | "behind" | "moving" | "offline" | "unknown";
   replicas: number[];
   isr: number[];
   adding: number[];

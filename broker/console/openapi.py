@@ -128,7 +128,7 @@ route("GET openapi.json", "openapi", "This description", {"type": "object"}, pub
 
 # ---- cluster
 
-BROKER_STATE = word("up down stopping draining")
+BROKER_STATE = word("up down stopping draining unreachable unknown")
 VERDICT = {"state": word("good warning bad"), "sentence": TEXT}
 BROKER = named("Broker", thing(
     id=INT, address=TEXT, rack=maybe(TEXT), state=BROKER_STATE, controller=BOOL, voter=BOOL,
@@ -156,7 +156,8 @@ route("GET clients", "clients", "List connected clients", page(thing(
 
 # ---- topics and partitions
 
-STATE = word("good moving behind offline")
+STATES = "good moving behind offline"
+STATE = word(STATES + " unknown")
 SETTINGS = {"type": "object", "description": "In a change, null removes the topic's own value.",
             "additionalProperties": {"type": ["string", "number", "boolean", "null"]}}
 TOPIC = named("Topic", thing(
@@ -193,7 +194,7 @@ route("DELETE deleted-topics/{topic}", "topic_purge", "Remove a deleted topic fo
 route("GET partitions", "partitions", "List partitions, and the brokers that they are on",
       page(PARTITION, version=said(OFFSET, "Grows when the metadata changes."),
            brokers=many(thing(id=INT, state=BROKER_STATE, leaders=COUNT, replicas=COUNT))),
-      query={**PAGING, "state": STATE, "topic": TEXT, "partition": INT, "broker": INT})
+      query={**PAGING, "state": word(STATES), "topic": TEXT, "partition": INT, "broker": INT})
 route("POST elections", "elect", "Let the preferred replicas lead", thing(elected=INT),
       body=form("", topic=TEXT, partition=INT))
 route("PUT topics/{topic}/partitions/{partition}/replicas", "move", "Move a partition",

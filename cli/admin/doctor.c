@@ -71,6 +71,32 @@ void doctor_cause(struct doctor *d, const struct cause_row *row)
     tell(d, FINDING_BAD, row, NULL);
 }
 
+struct verdict doctor_verdict(const struct cluster_status_response *status,
+                              const struct metadata_response *m)
+{
+    if (status->node_id >= 0)
+        return verdict_of_status(status);
+    return verdict_of((struct verdict_facts){.node = -1, .controller = m->controller_id});
+}
+
+struct cause_row doctor_verdict_row(const struct verdict *v)
+{
+    return (struct cause_row){.kind = v->kind == VERDICT_SILENT_BROKERS ? SLICE("answer")
+                                                                        : SLICE("controller"),
+                              .node = v->facts.node,
+                              .peer = -1,
+                              .text = slice_from_text(v->text)};
+}
+
+void doctor_verdict_tell(struct doctor *d, const struct verdict *v)
+{
+    struct cause_row row = doctor_verdict_row(v);
+    char hint[VERDICT_TEXT_SIZE + 1];
+    snprintf(hint, sizeof(hint), "%s.", v->advice);
+    if (!verdict_is_current(v))
+        tell(d, FINDING_BAD, &row, hint);
+}
+
 void doctor_names_add(struct doctor_names *n, struct slice name)
 {
     if (n->count++ < NAMES_MAX)

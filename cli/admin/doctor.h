@@ -2,12 +2,14 @@
 #pragma once
 
 #include "cli/client/cluster.h"
+#include "proto/verdict.h"
 
 enum finding { FINDING_GOOD, FINDING_NOTE, FINDING_BAD };
 
 struct doctor {
     struct cluster *cluster;
     int bad;
+    bool current;        /* the verdict allows to take the metadata for the present state */
     int64_t patience_ms; /* how long a small answer may take */
     struct buffer told;  /* all findings as text */
 };
@@ -15,6 +17,15 @@ struct doctor {
 /* Prints one finding. `check` is a stable word for programs. `hint` says what to do, or is NULL. */
 void doctor_tell(struct doctor *d, enum finding finding, const char *check, const char *hint,
                  const char *fmt, ...) PRINTF(5, 6);
+
+/* The verdict of the broker that gave these answers. If it is Apache Kafka, or an early Millrace,
+ * or refuses this user the status, only its metadata counts. */
+struct verdict doctor_verdict(const struct cluster_status_response *status,
+                              const struct metadata_response *m);
+/* The row points into the verdict. */
+struct cause_row doctor_verdict_row(const struct verdict *v);
+/* Prints a bad finding, unless the verdict is current. */
+void doctor_verdict_tell(struct doctor *d, const struct verdict *v);
 
 /* Prints a cause as a bad finding. */
 void doctor_cause(struct doctor *d, const struct cause_row *row);

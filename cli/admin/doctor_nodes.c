@@ -30,10 +30,9 @@ static bool is_of_cluster(const struct visit *one, const struct visit *best)
 /* --- Bootstrap addresses --- */
 
 /* Tries each address that clients may begin with. */
-static int bootstrap_check(struct doctor *d, struct visits *v)
+static int bootstrap_visit(struct doctor *d, struct visits *v)
 {
     struct cluster *c = d->cluster;
-    bool denied = false;
     d->patience_ms =
         setting_number(&c->settings, "socket.connection.setup.timeout.ms", PATIENCE_MS);
     visits_run(v, &c->rules, d->patience_ms);
@@ -43,9 +42,24 @@ static int bootstrap_check(struct doctor *d, struct visits *v)
         visits_run(v, &c->rules, c->rules.connect_ms);
     }
     struct visit *best = newest(v, NULL);
+    FOR_EACH (it, v->all.items, v->all.count)
+        if (best == NULL && (*it)->rc == -EACCES)
+            return STATUS_DENIED;
+    if (best == NULL)
+        return STATUS_UNREACHED;
+    d->patience_ms += PATIENCE_FACTOR * best->took_us / 1000;
+    c->first = best->channel;
+    best->channel = NULL;
+    return STATUS_DONE;
+}
+
+/* `best` is NULL if none has answered. */
+static void bootstrap_tell(struct doctor *d, const struct visits *v, const struct visit *best)
+{
     FOR_EACH (it, v->all.items, v->all.count) {
         const struct visit *one = *it;
-        denied = denied || one->rc == -EACCES;
+        if (one->broker >= 0)
+            continue;
         if (one->rc < 0)
             doctor_tell(d, FINDING_BAD, "bootstrap", NULL, "%s:%d does not answer: " SLICE_FMT,
                         one->host, one->port, SLICE_ARG(buffer_slice(&one->why)));
@@ -56,12 +70,6 @@ static int bootstrap_check(struct doctor *d, struct visits *v)
         else
             doctor_tell(d, FINDING_GOOD, "bootstrap", NULL, "%s:%d answers", one->host, one->port);
     }
-    if (best == NULL)
-        return denied ? STATUS_DENIED : STATUS_UNREACHED;
-    d->patience_ms += PATIENCE_FACTOR * best->took_us / 1000;
-    c->first = best->channel;
-    best->channel = NULL;
-    return STATUS_DONE;
 }
 
 /* --- Advertised addresses --- */
@@ -212,16 +220,32 @@ static void causes_tell(struct doctor *d, const struct visits *v, const struct v
         const struct cluster_status_response *s = &(*it)->status;
         if ((*it)->rc < 0 || s->node_id < 0)
             continue;
-        if (s->controller_id < 0 && witness(v, best, s->node_id) == *it)
-            state_tell(d, "controller", s->node_id,
-                       arena_printf(&d->cluster->arena,
-                                    "node %d knows no controller, so its metadata may be old",
-                                    s->node_id));
+        struct verdict verdict = verdict_of_status(s);
+        if (s->node_id != best->status.node_id && witness(v, best, s->node_id) == *it)
+            doctor_verdict_tell(d, &verdict);
         FOR_EACH (row, s->causes, s->causes_count) {
             if (!slice_equals_text(row->kind, "demoted") && witness(v, best, row->node) == *it)
                 doctor_cause(d, row);
         }
     }
+}
+
+/* All other findings rest on the metadata of this broker, so this one comes first. */
+static int verdict_check(struct doctor *d, const struct metadata_response *m)
+{
+    struct cluster *c = d->cluster;
+    struct cluster_status_request in = {.restart_of = -1, .brief = true, .calls_roll = true};
+    struct cluster_status_response out;
+    cluster_status_response_init(&out);
+    int status = channel_version(c->first, API_CLUSTER_STATUS, 0) >= 0
+                     ? cluster_ask(c, NULL, API_CLUSTER_STATUS, 0, &in, &out)
+                     : STATUS_DONE;
+    if (status != STATUS_DONE)
+        return status;
+    struct verdict verdict = doctor_verdict(&out, m);
+    d->current = verdict_is_current(&verdict);
+    doctor_verdict_tell(d, &verdict);
+    return STATUS_DONE;
 }
 
 static int brokers_check(struct doctor *d, struct visits *v, struct metadata_response *m)
@@ -231,6 +255,9 @@ static int brokers_check(struct doctor *d, struct visits *v, struct metadata_res
     brokers_visit(d, v, best);
     best = first_replace(c, v, best);
     int status = cluster_metadata(c, NULL, -1, m);
+    if (status == STATUS_DONE)
+        status = verdict_check(d, m);
+    bootstrap_tell(d, v, best);
     brokers_visit(d, v, best);
     FOR_EACH (node, c->nodes.items, c->nodes.count) {
         struct visit *one = visits_add(v, node->id, slice_from_text(node->host), node->port);
@@ -250,9 +277,11 @@ int doctor_nodes(struct doctor *d, struct metadata_response *m)
     struct visits v = {0};
     FOR_EACH (a, d->cluster->servers.items, d->cluster->servers.count)
         visits_add(&v, -1, slice_from_text(a->host), a->port);
-    int status = bootstrap_check(d, &v);
+    int status = bootstrap_visit(d, &v);
     if (status == STATUS_DONE)
         status = brokers_check(d, &v, m);
+    else
+        bootstrap_tell(d, &v, NULL);
     visits_deinit(&v);
     return status;
 }

@@ -98,7 +98,7 @@ int doctor_topics(struct doctor *d, const struct metadata_response *m)
     struct doctor_names names[KINDS] = {0};
     int *minimums = arena_need(&d->cluster->arena, sizeof(int) * ((size_t)m->topics_count + 1));
     int status = minimums_ask(d, m, minimums);
-    bool well = true;
+    bool well = d->current;
     for (int32_t i = 0; i < m->topics_count && status == STATUS_DONE; i++) {
         int kind = kind_of(&m->topics[i], minimums[i], m->brokers_count);
         if (kind < KINDS)

@@ -3,6 +3,7 @@
 #include "cli/commands.h"
 #include "cli/output/table.h"
 #include "proto/base/json.h"
+#include "proto/verdict.h"
 
 struct status_broker {
     int32_t id;
@@ -14,6 +15,7 @@ struct overview {
     VEC(struct status_broker) brokers; /* sorted by id */
     int64_t partitions, offline, behind;
     struct cluster_status_response told; /* has the causes */
+    struct verdict verdict;
 };
 
 static struct status_broker *broker_get(struct overview *o, int32_t id)
@@ -40,11 +42,27 @@ static void partitions_count(struct overview *o, const struct metadata_topic_res
     }
 }
 
+static const char *state_of(const struct overview *o, const struct status_broker *b)
+{
+    const char *doubt = verdict_doubt(&o->verdict, b->id);
+    return slice_is_null(b->address) ? "down" : doubt != NULL ? doubt : "up";
+}
+
+static void problem_json(struct buffer *b, const struct cause_row *row)
+{
+    json_open(b, '{');
+    json_key_text(b, "kind", row->kind);
+    json_key_text(b, "text", row->text);
+    doctor_cause_json(b, row);
+    json_close(b, '}');
+}
+
 static void overview_json(const struct overview *o, const struct metadata_response *m)
 {
     struct buffer b = {0};
     json_open(&b, '{');
     json_key_text(&b, "id", m->cluster_id);
+    json_key_bool(&b, "current", verdict_is_current(&o->verdict));
     json_key_number(&b, "topics", m->topics_count);
     json_key(&b, "partitions");
     json_open(&b, '{');
@@ -57,7 +75,7 @@ static void overview_json(const struct overview *o, const struct metadata_respon
     FOR_EACH (it, o->brokers.items, o->brokers.count) {
         json_open(&b, '{');
         json_key_number(&b, "id", it->id);
-        json_key_text(&b, "state", slice_is_null(it->address) ? SLICE("down") : SLICE("up"));
+        json_key_text(&b, "state", slice_from_text(state_of(o, it)));
         json_key_text(&b, "address", it->address);
         json_key_number(&b, "replicas", it->replicas);
         json_key_number(&b, "leaders", it->leaders);
@@ -66,13 +84,11 @@ static void overview_json(const struct overview *o, const struct metadata_respon
     json_close(&b, ']');
     json_key(&b, "problems");
     json_open(&b, '[');
-    FOR_EACH (row, o->told.causes, o->told.causes_count) {
-        json_open(&b, '{');
-        json_key_text(&b, "kind", row->kind);
-        json_key_text(&b, "text", row->text);
-        doctor_cause_json(&b, row);
-        json_close(&b, '}');
-    }
+    struct cause_row first = doctor_verdict_row(&o->verdict);
+    if (!verdict_is_current(&o->verdict))
+        problem_json(&b, &first);
+    FOR_EACH (row, o->told.causes, o->told.causes_count)
+        problem_json(&b, row);
     json_close(&b, ']');
     json_end(&b);
 }
@@ -80,16 +96,22 @@ static void overview_json(const struct overview *o, const struct metadata_respon
 static void overview_print(const struct overview *o, const struct metadata_response *m)
 {
     struct table t = {.heads = ">BROKER|STATE|ADDRESS|>REPLICAS|>LEADERS"};
+    bool current = verdict_is_current(&o->verdict);
+    if (!current)
+        printf("problem: %s.\n%s.\n\n", o->verdict.text, o->verdict.advice);
     FOR_EACH (it, o->brokers.items, o->brokers.count) {
         table_add_number(&t, it->id);
-        table_add(&t, slice_is_null(it->address) ? "down" : "up");
+        table_add(&t, "%s", state_of(o, it));
         table_add_text(&t, it->address);
         table_add_number(&t, it->replicas);
         table_add_number(&t, it->leaders);
     }
     table_print(&t);
-    printf("\n%d topics with %lld partitions: %lld offline, %lld behind\n", m->topics_count,
-           (long long)o->partitions, (long long)o->offline, (long long)o->behind);
+    printf("\n%d topics with %lld partitions: ", m->topics_count, (long long)o->partitions);
+    if (current)
+        printf("%lld offline, %lld behind\n", (long long)o->offline, (long long)o->behind);
+    else
+        printf("their state is not known\n");
     FOR_EACH (row, o->told.causes, o->told.causes_count) {
         struct buffer b = {0};
         text_show(&b, row->text, false);
@@ -101,7 +123,8 @@ static void overview_print(const struct overview *o, const struct metadata_respo
 /* Only Millrace knows causes. */
 static int causes_ask(struct cluster *c, struct cluster_status_response *out)
 {
-    struct cluster_status_request in = {.restart_of = -1, .brief = true};
+    struct cluster_status_request in = {.restart_of = -1, .brief = true, .calls_roll = true};
+    cluster_status_response_init(out);
     if (channel_version(c->first, API_CLUSTER_STATUS, 0) < 0)
         return STATUS_DONE;
     int status = cluster_ask(c, NULL, API_CLUSTER_STATUS, 0, &in, out);
@@ -134,7 +157,9 @@ int run_cluster_status(struct cluster *c, const struct args *a)
             arena_printf(&c->arena, SLICE_FMT ":%d", SLICE_ARG(b->host), b->port);
     FOR_EACH (topic, m.topics, m.topics_count)
         partitions_count(&o, topic);
+    o.verdict = doctor_verdict(&o.told, &m);
     (c->json ? overview_json : overview_print)(&o, &m);
     vec_deinit(&o.brokers);
-    return o.offline + o.behind > 0 || o.told.causes_count > 0 ? STATUS_REFUSED : STATUS_DONE;
+    bool well = verdict_is_current(&o.verdict) && o.offline + o.behind + o.told.causes_count == 0;
+    return well ? STATUS_DONE : STATUS_REFUSED;
 }

@@ -7,12 +7,18 @@ void reach_deinit(struct reach *r)
     vec_deinit(&r->cuts);
 }
 
-bool reach_is_silent(const struct reach *r, int32_t node_id)
+const struct reach_node *reach_find(const struct reach *r, int32_t node_id)
 {
     FOR_EACH (node, r->nodes.items, r->nodes.count)
         if (node->node_id == node_id)
-            return node->answer == REACH_SILENT;
-    return true;
+            return node;
+    return NULL;
+}
+
+bool reach_is_silent(const struct reach *r, int32_t node_id)
+{
+    const struct reach_node *node = reach_find(r, node_id);
+    return node == NULL || node->answer == REACH_SILENT;
 }
 
 static bool touches(const struct reach_cut *cut, int32_t node_id)

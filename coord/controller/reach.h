@@ -36,6 +36,8 @@ struct reach {
 };
 
 void reach_deinit(struct reach *r);
+/* Returns NULL if the node was not asked. */
+const struct reach_node *reach_find(const struct reach *r, int32_t node_id);
 /* A node that was not asked is silent, too. */
 bool reach_is_silent(const struct reach *r, int32_t node_id);
 /* Returns the first cut that keeps this node from being ready, or NULL. A peer that has a cut with

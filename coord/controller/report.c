@@ -11,6 +11,7 @@
 
 struct report {
     const struct image *img;
+    const struct verdict *verdict;
     struct buffer *out;
     int partitions, offline, behind, moving;
 };
@@ -21,43 +22,50 @@ bool node_only_votes(const struct image *img, int32_t node_id)
            !slice_is_null(image_broker_config(img, node_id, NODE_ONLY_VOTES));
 }
 
-static bool report_quorum(const struct report *r, const struct quorum_status *status,
-                          const struct quorum_member *members, int count)
+/* Returns NULL for a broker that is up. */
+static const char *member_remark(const struct report *r, int32_t id, bool *here)
+{
+    bool only = node_only_votes(r->img, id);
+    const char *doubt = verdict_doubt(r->verdict, id);
+    *here = (only || image_broker_here(r->img, id)) && doubt == NULL;
+    if (!only && !image_broker_here(r->img, id))
+        return "down";
+    return doubt != NULL ? doubt : only ? "no broker" : NULL;
+}
+
+static bool report_quorum(const struct report *r, const struct quorum_member *members, int count)
 {
     int voters = 0, away = 0, wanted = voters_wanted(r->img);
-    if (status->leader_id >= 0)
-        buffer_printf(r->out, "quorum    leader %d, voters", status->leader_id);
+    if (r->verdict->controller >= 0)
+        buffer_printf(r->out, "quorum    leader %d, voters", r->verdict->controller);
     else
         buffer_printf(r->out, "quorum    no leader, voters");
     for (int pass = 0; pass < 2; pass++) {
         FOR_EACH (m, members, count) {
             if (m->voter != (pass == 0))
                 continue;
-            bool only = node_only_votes(r->img, m->node_id);
-            bool here = only || image_broker_here(r->img, m->node_id);
+            bool here;
+            const char *remark = member_remark(r, m->node_id, &here);
             voters += m->voter;
             away += m->voter && !here;
-            buffer_printf(r->out, " %d%s", m->node_id,
-                          only   ? " (no broker)"
-                          : here ? ""
-                                 : " (down)");
+            buffer_printf(r->out, " %d", m->node_id);
+            if (remark != NULL)
+                buffer_printf(r->out, " (%s)", remark);
         }
         if (pass == 0 && voters < count)
             buffer_printf(r->out, ", standing by");
     }
     buffer_printf(r->out, "\n");
-    if (status->leader_id < 0)
-        buffer_printf(r->out, "          nothing is decided until a majority of the voters is up "
-                              "and connected; what follows is the last known state\n");
     if (wanted != 0 && wanted != voters)
         buffer_printf(r->out, "          %d voters are wanted\n", wanted);
-    return away == 0 && status->leader_id >= 0;
+    return away == 0;
 }
 
 static void report_brokers(const struct report *r)
 {
     FOR_EACH (broker, r->img->brokers, r->img->brokers_count) {
         const struct image_broker *b = *broker;
+        const char *doubt = verdict_doubt(r->verdict, b->node_id);
         int replicas = 0, leaders = 0;
         FOR_EACH (topic, r->img->topics, r->img->topics_count) {
             FOR_EACH (p, (*topic)->partitions, (*topic)->partitions_count) {
@@ -67,6 +75,7 @@ static void report_brokers(const struct report *r)
         }
         buffer_printf(r->out, "broker %-3d %s%s, %d replicas, %d leaderships\n", b->node_id,
                       b->fenced          ? "down"
+                      : doubt != NULL    ? doubt
                       : b->shutting_down ? "stopping"
                                          : "up",
                       drain_is_wanted(r->img, b->node_id) ? ", being drained" : "", replicas,
@@ -88,7 +97,8 @@ static void report_partition(struct report *r, const struct image_topic *topic, 
     bool behind = !offline && !moving && p->isr_count < p->replicas_count;
     int *count = offline ? &r->offline : moving ? &r->moving : &r->behind;
     r->partitions++;
-    if ((!moving && !offline && !behind) || (*count)++ >= SHOWN_MAX)
+    if ((!offline && !verdict_is_current(r->verdict)) || (!moving && !offline && !behind) ||
+        (*count)++ >= SHOWN_MAX)
         return;
     buffer_printf(r->out, "%-9s " SLICE_FMT "-%d: ",
                   offline  ? "offline"
@@ -119,19 +129,25 @@ static void report_balance(const struct report *r)
             partly);
 }
 
-bool report_write(const struct image *img, const struct quorum_status *status,
+bool report_write(const struct image *img, const struct verdict *verdict,
                   const struct quorum_member *members, int members_count, struct buffer *out)
 {
-    struct report r = {.img = img, .out = out};
+    struct report r = {.img = img, .verdict = verdict, .out = out};
+    if (!verdict_is_current(verdict))
+        buffer_printf(out, "problem   %s\n          %s.\n", verdict->text, verdict->advice);
     buffer_printf(out, "cluster   " SLICE_FMT "\n", SLICE_ARG(img->cluster_id));
-    bool well = report_quorum(&r, status, members, members_count);
+    bool well = report_quorum(&r, members, members_count);
     report_brokers(&r);
     report_balance(&r);
     FOR_EACH (topic, img->topics, img->topics_count) {
         for (int32_t i = 0; i < (*topic)->partitions_count; i++)
             report_partition(&r, *topic, i);
     }
-    buffer_printf(out, "topics    %d with %d partitions: %d offline, %d behind, %d moving\n",
-                  img->topics_count, r.partitions, r.offline, r.behind, r.moving);
+    buffer_printf(out, "topics    %d with %d partitions: ", img->topics_count, r.partitions);
+    if (!verdict_is_current(verdict)) {
+        buffer_printf(out, "their state is not known\n");
+        return false;
+    }
+    buffer_printf(out, "%d offline, %d behind, %d moving\n", r.offline, r.behind, r.moving);
     return well && r.offline == 0 && r.behind == 0;
 }

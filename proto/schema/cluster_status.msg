@@ -8,6 +8,7 @@ request
   tries       bool   tag=5             # only try the links to these nodes
   try_nodes   []int32  tag=6
   brief       bool   tag=10            # the text is not wanted
+  calls_roll  bool   tag=15            # ask who is there, although the text is not wanted
 
 response
   well           bool
@@ -29,3 +30,9 @@ response
     where        string
     age_ms       int64        default=-1
     text         string
+  lease          int8         tag=15             # this and the next: proto/verdict.h
+  roll           []roll_row   tag=16 common      # all voters, and the brokers that should be up
+    node         int32
+    votes        bool
+    serves       bool                            # the metadata says that it is a broker, and up
+    silent       bool                            # it was asked just now, and did not answer

@@ -100,6 +100,8 @@ export function time(iso) {
 const STATES = new Map([
   ["up", ["good", "Up"]],
   ["down", ["bad", "Down"]],
+  ["unreachable", ["bad", "Unreachable"]],
+  ["unknown", ["", "Unknown"]],
   ["stopping", ["warning", "Stopping"]],
   ["demoted", ["warning", "Demoted"]],
   ["draining", ["busy", "Draining"]],

@@ -2,21 +2,29 @@
 #include "broker/console/routes/health.h"
 #include "broker/console/routes/routes.h"
 #include "broker/console/routes/sizes.h"
-#include "broker/self.h"
+#include "broker/core/cluster/own_verdict.h"
 #include "coord/image/demotion.h"
 #include "coord/quorum/quorum.h"
 
 struct brokers {
     struct quorum_status status;
+    struct verdict verdict;
     struct broker_health *health;
     const struct ask *figures;
 };
 
 static struct brokers brokers_read(struct call *c)
 {
-    struct brokers all = {.health = health_brokers(c->img, &c->arena),
-                          .figures =
-                              ask_brokers(c, &(struct inspect_broker_request){.totals = true})};
+    struct cluster_status_request in = {.restart_of = -1, .brief = true, .calls_roll = true};
+    struct ask roll = {.node = c->parts->self->id, .in = &in};
+    ask_all(c, API_CLUSTER_STATUS, &roll, 1, ASK_WAIT_MS);
+    const struct cluster_status_response *status = roll.out;
+    struct brokers all = {
+        .verdict = status != NULL && status->node_id >= 0
+                       ? verdict_of_status(status)
+                       : own_verdict(c->parts->config, c->parts->self, c->parts->quorum),
+        .figures = ask_brokers(c, &(struct inspect_broker_request){.totals = true})};
+    all.health = health_brokers(c->img, &all.verdict, &c->arena);
     quorum_status(c->parts->quorum, &all.status);
     for (int i = 0; i < c->img->brokers_count; i++) {
         const struct inspect_broker_response *told = all.figures[i].out;
@@ -50,7 +58,7 @@ static void broker_put(struct call *c, const struct brokers *all, int i)
     json_key_text(b, "rack", c->img->brokers[i]->rack);
     put_word(b, "state", h->state);
     put_bool(b, "demoted", broker_is_demoted(c->img, h->id));
-    put_bool(b, "controller", all->status.leader_id == h->id);
+    put_bool(b, "controller", all->verdict.controller == h->id);
     put_bool(b, "voter", quorum_status_votes(&all->status, h->id));
     json_key_number(b, "leaders", h->leaders);
     json_key_number(b, "replicas", h->replicas);
@@ -72,12 +80,11 @@ void route_cluster(struct call *c)
     struct brokers all = brokers_read(c);
     json_open(b, '{');
     json_key_text(b, "id", c->img->cluster_id);
-    put_count(b, "controller", all.status.leader_id);
+    put_count(b, "controller", all.verdict.controller);
     json_key_number(b, "topics", c->img->topics_count);
     put_count(b, "groups",
               quorum_list_groups(c->parts->quorum, &c->arena, &groups, &count) == 0 ? count : -1);
-    bool cut_off = !c->parts->self->fenced && !self_has_lease(c->parts->self);
-    health_put(b, c->img, all.health, all.status.leader_id >= 0 && !cut_off,
+    health_put(b, c->img, all.health, &all.verdict,
                causes_read(c->img, c->parts->self->troubles, &c->arena), &c->arena);
     put_open(b, "brokers", '[');
     for (int i = 0; i < c->img->brokers_count; i++)

@@ -9,6 +9,7 @@
 #include "coord/image/topic_config.h"
 #include "proto/base/ids.h"
 #include "proto/base/vec.h"
+#include "proto/text/names.h"
 
 #define CLAUSES_MAX       2
 #define DISK_FULL_PERCENT 90
@@ -29,10 +30,11 @@ enum health health_of(const struct image_partition *p)
     return health_is_moving(p) ? HEALTH_MOVING : HEALTH_GOOD;
 }
 
-const char *health_name(enum health h)
+static const char *const NAMES[HEALTHS] = {"good", "moving", "behind", "offline"};
+
+const char *health_name(enum health h, const struct verdict *verdict)
 {
-    static const char *const NAMES[HEALTHS] = {"good", "moving", "behind", "offline"};
-    return NAMES[h];
+    return h == HEALTH_OFFLINE || verdict_is_current(verdict) ? NAMES[h] : "unknown";
 }
 
 static int by_id(const void *key, const void *item)
@@ -52,14 +54,17 @@ static void replicas_count(const struct image_partition *p, struct broker_health
     }
 }
 
-struct broker_health *health_brokers(const struct image *img, struct arena *arena)
+struct broker_health *health_brokers(const struct image *img, const struct verdict *verdict,
+                                     struct arena *arena)
 {
     size_t count = (size_t)img->brokers_count;
     struct broker_health *all = arena_need(arena, sizeof(*all) * count);
     for (size_t i = 0; i < count; i++) {
         const struct image_broker *b = img->brokers[i];
+        const char *doubt = verdict_doubt(verdict, b->node_id);
         all[i].id = b->node_id;
         all[i].state = b->fenced                          ? "down"
+                       : doubt != NULL                    ? doubt
                        : b->shutting_down                 ? "stopping"
                        : drain_is_wanted(img, b->node_id) ? "draining"
                                                           : "up";
@@ -98,7 +103,7 @@ static void topic_count(struct queue_stats *n, const struct image *img,
     }
 }
 
-struct verdict {
+struct summary {
     struct buffer *out;
     struct arena *arena;
     const char *state; /* of the first problem */
@@ -111,7 +116,7 @@ struct problem {
     struct slice subject, clause, advice;
 };
 
-static void sentence_put(struct verdict *v, struct problem p, struct slice sentence)
+static void sentence_put(struct summary *v, struct problem p, struct slice sentence)
 {
     char first = (char)toupper(p.clause.data[0]);
     const char *rest = (const char *)p.clause.data + 1;
@@ -132,7 +137,7 @@ static void sentence_put(struct verdict *v, struct problem p, struct slice sente
     v->clauses++;
 }
 
-static void problem_put(struct verdict *v, struct problem p)
+static void problem_put(struct summary *v, struct problem p)
 {
     sentence_put(
         v, p,
@@ -141,7 +146,7 @@ static void problem_put(struct verdict *v, struct problem p)
 
 /* The sentence about the cluster gets what comes before the error. Many troubles have one cause, so
  * it gets a trouble only if it has nothing else. */
-static void cause_put(struct verdict *v, const struct image *img, const struct cause_row *row)
+static void cause_put(struct summary *v, const struct image *img, const struct cause_row *row)
 {
     struct slice text = arena_printf(v->arena, SLICE_FMT, SLICE_ARG(row->text));
     const char *begin = (const char *)text.data, *colon = strstr(begin, ": ");
@@ -158,7 +163,7 @@ static void cause_put(struct verdict *v, const struct image *img, const struct c
 }
 
 /* The problem's clause is what follows "3 partitions are". */
-static void partitions_put(struct verdict *v, int64_t count, struct problem p)
+static void partitions_put(struct summary *v, int64_t count, struct problem p)
 {
     p.clause = arena_printf(v->arena, "%lld %s " SLICE_FMT, (long long)count,
                             count == 1 ? "partition is" : "partitions are", SLICE_ARG(p.clause));
@@ -166,13 +171,14 @@ static void partitions_put(struct verdict *v, int64_t count, struct problem p)
         problem_put(v, p);
 }
 
-static void broker_put(struct verdict *v, const struct broker_health *b)
+/* The verdict has named the brokers that do not answer. */
+static void broker_put(struct summary *v, const struct broker_health *b)
 {
     struct problem p = {
         .state = "warning", .kind = "broker", .subject = arena_printf(v->arena, "%d", b->id)};
     int64_t used =
         b->disk_total_bytes > 0 ? 100 - b->disk_free_bytes * 100 / b->disk_total_bytes : 0;
-    if (strcmp(b->state, "up") != 0) {
+    if (!names_have(SLICE("up,unreachable,unknown"), slice_from_text(b->state))) {
         p.clause = arena_printf(v->arena, "broker %d is %s", b->id, b->state);
         p.advice =
             strcmp(b->state, "down") == 0 ? SLICE("Start it, or drain it if it will not come back")
@@ -190,24 +196,24 @@ static void broker_put(struct verdict *v, const struct broker_health *b)
 }
 
 void health_put(struct buffer *b, const struct image *img, const struct broker_health *brokers,
-                bool has_controller, struct causes causes, struct arena *arena)
+                const struct verdict *verdict, struct causes causes, struct arena *arena)
 {
     struct queue_stats n = {0};
-    struct verdict v = {.out = b, .arena = arena, .state = "good"};
+    struct summary v = {.out = b, .arena = arena, .state = "good"};
     FOR_EACH (topic, img->topics, img->topics_count)
         topic_count(&n, img, *topic);
     put_open(b, "partitions", '{');
     json_key_number(b, "total", n.total);
     for (enum health h = HEALTH_MOVING; h < HEALTHS; h++)
-        json_key_number(b, health_name(h), n.of[h]);
+        json_key_number(b, NAMES[h], n.of[h]);
     json_close(b, '}');
     put_open(b, "problems", '[');
-    if (!has_controller)
-        problem_put(&v,
-                    (struct problem){"bad", "quorum", SLICE(""),
-                                     SLICE("this node cannot reach the controller"),
-                                     SLICE("A majority of the voters has to be up and connected. "
-                                           "Until then you see the last known state")});
+    if (!verdict_is_current(verdict)) {
+        problem_put(&v, (struct problem){"bad", "quorum", SLICE(""), slice_from_text(verdict->text),
+                                         slice_from_text(verdict->advice)});
+        n.of[HEALTH_BEHIND] = n.unwritable; /* nobody knows whether the others work */
+        n.of[HEALTH_MOVING] = 0;
+    }
     partitions_put(&v, n.of[HEALTH_OFFLINE],
                    (struct problem){"bad", "partitions", SLICE("offline"), SLICE("offline"),
                                     buffer_slice(&n.example)});

@@ -4,13 +4,15 @@
 #include "broker/observe/why/causes.h"
 #include "coord/image/image.h"
 #include "proto/base/json.h"
+#include "proto/verdict.h"
 
 /* The states, from best to worst. */
 enum health { HEALTH_GOOD, HEALTH_MOVING, HEALTH_BEHIND, HEALTH_OFFLINE, HEALTHS };
 
 bool health_is_moving(const struct image_partition *p);
 enum health health_of(const struct image_partition *p);
-const char *health_name(enum health h);
+/* The word for a state, as far as the verdict allows to name one. */
+const char *health_name(enum health h, const struct verdict *verdict);
 
 struct broker_health {
     int32_t id;
@@ -20,7 +22,8 @@ struct broker_health {
 };
 
 /* Returns one for each broker of the image, in its order. */
-struct broker_health *health_brokers(const struct image *img, struct arena *arena);
+struct broker_health *health_brokers(const struct image *img, const struct verdict *verdict,
+                                     struct arena *arena);
 /* Writes the keys "partitions", "problems" and "health" of the overview. */
 void health_put(struct buffer *b, const struct image *img, const struct broker_health *brokers,
-                bool has_controller, struct causes causes, struct arena *arena);
+                const struct verdict *verdict, struct causes causes, struct arena *arena);

@@ -2,10 +2,11 @@
 #include "broker/console/routes/health.h"
 #include "broker/console/routes/routes.h"
 #include "broker/console/routes/sizes.h"
+#include "broker/core/cluster/own_verdict.h"
 #include "proto/base/ids.h"
 
 static void partition_put(struct buffer *b, const struct topic_sizes *t, int32_t index,
-                          bool with_moves)
+                          const struct verdict *verdict, bool with_moves)
 {
     const struct image_partition *p = &t->topic->partitions[index];
     const struct partition_sizes *s = &t->partitions[index];
@@ -15,7 +16,7 @@ static void partition_put(struct buffer *b, const struct topic_sizes *t, int32_t
     json_key_number(b, "partition", index);
     put_count(b, "leader", p->leader);
     json_key_number(b, "leader_epoch", p->leader_epoch);
-    put_word(b, "state", health_name(health_of(p)));
+    put_word(b, "state", health_name(health_of(p), verdict));
     put_ids(b, "replicas", p->replicas, p->replicas_count);
     put_ids(b, "isr", p->isr, p->isr_count);
     put_ids(b, "adding", p->adding, with_moves ? p->adding_count : 0);
@@ -29,9 +30,9 @@ static void partition_put(struct buffer *b, const struct topic_sizes *t, int32_t
 
 /* Every client may see the brokers. Their totals need DESCRIBE on the cluster, because they include
  * other users' topics. */
-static void columns_put(struct call *c)
+static void columns_put(struct call *c, const struct verdict *verdict)
 {
-    const struct broker_health *all = health_brokers(c->img, &c->arena);
+    const struct broker_health *all = health_brokers(c->img, verdict, &c->arena);
     bool totals = call_sees_cluster(c);
     struct buffer *b = &c->out;
     put_offset(b, "version", c->img->index);
@@ -71,15 +72,16 @@ void route_partitions(struct call *c)
             if ((index < 0 || i == index) && is_wanted(&topic->partitions[i], state, broker))
                 page_add(&page, topic->name, i, topic);
     }
+    struct verdict verdict = own_verdict(c->parts->config, c->parts->self, c->parts->quorum);
     json_open(&c->out, '{');
-    columns_put(c);
+    columns_put(c, &verdict);
     page_open(&page);
     FOR_EACH (row, page.rows, page.count)
         row->item = sizes_want(c, &wanted, row->item);
     sizes_gather(c, &wanted);
     bool with_moves = call_sees_cluster(c); /* as for ListPartitionReassignments */
     FOR_EACH (row, page.rows, page.count)
-        partition_put(&c->out, row->item, row->index, with_moves);
+        partition_put(&c->out, row->item, row->index, &verdict, with_moves);
     page_close(&page);
 }
 

@@ -2,6 +2,7 @@
 #include "broker/console/routes/health.h"
 #include "broker/console/routes/routes.h"
 #include "broker/console/routes/sizes.h"
+#include "broker/core/cluster/own_verdict.h"
 #include "broker/core/config/topic_settings.h"
 #include "broker/core/requests/config_change.h"
 #include "coord/image/topic_name.h"
@@ -32,6 +33,7 @@ static void topic_put(struct call *c, const struct topic_sizes *t)
     const struct image_topic *topic = t->topic;
     struct config_node node = topic_config_node(c->parts->config);
     struct buffer *b = &c->out;
+    struct verdict verdict = own_verdict(c->parts->config, c->parts->self, c->parts->quorum);
     enum health worst = HEALTH_GOOD;
     int replicas = 0;
     FOR_EACH (p, topic->partitions, topic->partitions_count) {
@@ -43,7 +45,7 @@ static void topic_put(struct call *c, const struct topic_sizes *t)
     put_bool(b, "internal", topic_name_is_internal(topic->name));
     json_key_number(b, "partitions", topic->partitions_count);
     json_key_number(b, "replication_factor", replicas);
-    put_word(b, "state", health_name(worst));
+    put_word(b, "state", health_name(worst, &verdict));
     if (!call_may(c, ACL_TOPIC, topic->name, ACL_DESCRIBE_CONFIGS))
         put_word(b, "compacted", NULL);
     else

@@ -12,6 +12,8 @@
 
 #define TRY_MS 1500
 #define ASK_MS (2 * TRY_MS)
+/* A shorter wait takes busy nodes for dead. A longer one outlasts a container's health check. */
+#define ROLL_MS 2000
 /* For a node's own survey, only the links of the node and of so many others are tried. Otherwise
  * the start of a large cluster would open too many connections. */
 #define WITNESSES 2
@@ -21,7 +23,9 @@ struct reach_survey {
     struct image *img;
     struct quorum_status status;
     struct reach found;
-    int open; /* calls without an answer, plus one at the beginning */
+    int64_t ask_ms;
+    bool needs_majority; /* if too few voters answer, the fenced ones are asked, too */
+    int open;            /* calls without an answer, plus one at the beginning */
 };
 
 struct reach_call {
@@ -33,7 +37,8 @@ struct reach_call {
 static struct reach_survey *survey_new(const struct reach_question *q)
 {
     struct reach_survey *s = mem_alloc(sizeof(*s));
-    *s = (struct reach_survey){.q = *q, .img = quorum_image(q->quorum), .open = 1};
+    *s =
+        (struct reach_survey){.q = *q, .img = quorum_image(q->quorum), .ask_ms = ASK_MS, .open = 1};
     quorum_status(q->quorum, &s->status);
     return s;
 }
@@ -42,9 +47,13 @@ ORDER_BY(by_node, struct reach_node, node_id)
 
 ORDER_BY_THREE(by_link, struct reach_cut, from, to, controller_port)
 
+static void voters_ask(struct reach_survey *s);
+
 /* The result is sorted, because `restart-check --wait` prints each text that differs. */
 static void survey_release(struct reach_survey *s)
 {
+    if (s->open == 1 && s->needs_majority)
+        voters_ask(s);
     if (--s->open > 0)
         return;
     if (s->found.nodes.count > 0)
@@ -171,7 +180,7 @@ static void node_ask(struct reach_survey *s, int32_t id, int32_t *nodes, int cou
     bool controller_port = one_votes(s, id) || !both_are_brokers(s, id);
     peers_call(s->q.peers, s->q.thread, s->img,
                &(struct peers_call){id, controller_port ? PEERS_CONTROLLER : PEERS_AS_NODE,
-                                    API_CLUSTER_STATUS, &in, ASK_MS, told,
+                                    API_CLUSTER_STATUS, &in, s->ask_ms, told,
                                     call_new(s, id, controller_port)});
 }
 
@@ -195,6 +204,36 @@ void reach_survey_without(const struct reach_question *q, int32_t node_id)
     int count = nodes_up(s, node_id, nodes, QUORUM_MEMBERS_MAX);
     for (int i = 0; i < count; i++)
         node_ask(s, nodes[i], nodes, count);
+    survey_release(s);
+}
+
+/* A fenced broker may still vote. Usually it is dead, and not worth a wait. */
+static void voters_ask(struct reach_survey *s)
+{
+    int reached = 0;
+    s->needs_majority = false;
+    FOR_EACH (id, s->status.voters, s->status.voters_count)
+        reached += !reach_is_silent(&s->found, *id);
+    if (reached > s->status.voters_count / 2)
+        return;
+    FOR_EACH (id, s->status.voters, s->status.voters_count)
+        if (reach_find(&s->found, *id) == NULL)
+            node_ask(s, *id, NULL, 0);
+}
+
+void reach_roll_call(const struct reach_question *q)
+{
+    struct reach_survey *s = survey_new(q);
+    int32_t nodes[QUORUM_MEMBERS_MAX + QUORUM_VOTERS_MAX] = {q->self};
+    int count = 1 + nodes_up(s, q->self, nodes + 1, QUORUM_MEMBERS_MAX - 1);
+    int32_t leader = s->status.leader_id;
+    FOR_EACH (id, s->status.voters, s->status.voters_count)
+        if ((leader < 0 || leader == *id) && !ids_contain(nodes, count, *id))
+            nodes[count++] = *id;
+    s->ask_ms = ROLL_MS;
+    s->needs_majority = true;
+    FOR_EACH (id, nodes, count)
+        node_ask(s, *id, NULL, 0);
     survey_release(s);
 }
 

@@ -25,5 +25,8 @@ struct reach_question {
 void reach_try(const struct reach_question *q, const int32_t *nodes, int count) ON(NET);
 /* Lets all nodes that are up, but for one, try their links to each other. */
 void reach_survey_without(const struct reach_question *q, int32_t node_id) ON(NET);
+/* Asks only who is there: the nodes that should be up, and enough voters to know whether there is
+ * a majority. */
+void reach_roll_call(const struct reach_question *q) ON(NET);
 /* Lets them try the links that reach_own_cut() needs for this node. */
 void reach_survey_own(const struct reach_question *q) ON(NET);

@@ -1,6 +1,7 @@
 /* ClusterStatus: a readable report of what this node knows about the cluster. */
 #include <sys/utsname.h>
 
+#include "broker/core/cluster/own_verdict.h"
 #include "broker/core/cluster/reach_survey.h"
 #include "broker/core/requests/request.h"
 #include "broker/node.h"
@@ -8,22 +9,30 @@
 #include "coord/controller/report.h"
 #include "coord/controller/restart.h"
 
-/* Who answers, and what it knows to be wrong. */
-static void facts_fill(struct request *req, struct cluster_status_response *out)
+/* Who answers, and what it knows to be wrong. `roll` is NULL if nobody was asked. */
+static struct verdict facts_fill(struct request *req, const struct reach *roll)
 {
+    struct cluster_status_response *out = req->out;
     struct node *n = req->node;
+    struct verdict v = own_verdict(&n->config, &n->self, n->quorum);
+    if (roll != NULL)
+        v = own_verdict_after(v, roll, n->quorum, req->image, &req->arena);
     struct causes causes = causes_read(req->image, n->self.troubles, &req->arena);
     struct quorum_status status;
     struct utsname system;
     quorum_status(n->quorum, &status);
     out->node_id = n->self.id;
-    out->controller_id = status.leader_id;
+    out->controller_id = v.facts.controller;
+    out->lease = (int8_t)v.facts.lease;
+    out->roll = (struct roll_row *)v.facts.roll;
+    out->roll_count = v.facts.roll_count;
     out->applied_index = status.applied_index;
     out->causes = causes.rows;
     out->causes_count = causes.count;
     if (n->version != NULL && uname(&system) == 0)
         out->software = arena_printf(&req->arena, "millrace %s on %s %s %s", n->version,
                                      system.sysname, system.release, system.machine);
+    return v;
 }
 
 static void causes_append(struct arena *arena, struct cluster_status_response *out)
@@ -37,8 +46,9 @@ static void causes_append(struct arena *arena, struct cluster_status_response *o
     buffer_deinit(&text);
 }
 
-/* `reach` is NULL for the report. A survey may take seconds, so a restart gets a new image. */
-static void text_fill(struct request *req, const struct reach *reach)
+/* The report has a verdict, and the check of a restart has `reach`. A survey may take seconds, so a
+ * restart gets a new image. */
+static void text_fill(struct request *req, const struct verdict *verdict, const struct reach *reach)
 {
     const struct cluster_status_request *in = req->in;
     struct cluster_status_response *out = req->out;
@@ -49,7 +59,7 @@ static void text_fill(struct request *req, const struct reach *reach)
     struct buffer text = {0};
     quorum_status(req->node->quorum, &status);
     struct restart_facts facts = {img, &status, members, count, reach};
-    out->well = reach == NULL ? report_write(req->image, &status, members, count, &text)
+    out->well = reach == NULL ? report_write(req->image, verdict, members, count, &text)
                               : restart_check(&facts, in->restart_of, &text);
     out->text = arena_copy(&req->arena, buffer_slice(&text));
     buffer_deinit(&text);
@@ -78,7 +88,7 @@ static void links_tried(void *arg, const struct reach *reach)
     if (in->tries)
         cuts_fill(req, reach);
     else
-        text_fill(req, reach);
+        text_fill(req, NULL, reach);
     request_reply(req);
 }
 
@@ -94,11 +104,33 @@ static void links_try(struct request *req, const struct cluster_status_request *
         reach_survey_without(&q, in->restart_of);
 }
 
+static void roll_called(void *arg, const struct reach *roll)
+{
+    thread_assert(&NET);
+    struct request *req = arg;
+    const struct cluster_status_request *in = req->in;
+    if (!request_unhold(req))
+        return;
+    struct verdict verdict = facts_fill(req, roll);
+    if (!in->brief) {
+        text_fill(req, &verdict, NULL);
+        causes_append(&req->arena, req->out);
+    }
+    request_reply(req);
+}
+
 HANDLER(cluster_status)
 {
     thread_assert(&NET);
     bool known = req->image != NULL && !slice_is_null(req->image->cluster_id);
-    facts_fill(req, out);
+    struct node *n = req->node;
+    if (known && !in->tries && in->restart_of < 0 && (in->calls_roll || !in->brief)) {
+        request_hold(req);
+        reach_roll_call(&(struct reach_question){n->self.id, n->quorum, n->peers, req->thread,
+                                                 roll_called, req});
+        return;
+    }
+    facts_fill(req, NULL);
     if (in->try_nodes_count > QUORUM_MEMBERS_MAX)
         out->error_code = ERR_INVALID_REQUEST;
     else if (in->tries && !known)
@@ -107,13 +139,11 @@ HANDLER(cluster_status)
         request_reply(req);
         return;
     }
-    if (known && (in->tries || in->restart_of >= 0)) {
+    if (known) {
         links_try(req, in);
         return;
     }
     out->text = SLICE("This node does not know its cluster yet.\n");
-    if (known)
-        text_fill(req, NULL);
     if (in->restart_of < 0)
         causes_append(&req->arena, out);
     request_reply(req);

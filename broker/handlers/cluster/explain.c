@@ -60,7 +60,7 @@ static void fill(struct gathering *g)
                     .now_ms = clock_wall_ms(),
                     .img = req->image,
                     .visibility = g->visibility,
-                    .controller = status.leader_id,
+                    .verdict = &g->verdict,
                     .votes = quorum_status_votes(&status, id_of(g->question.subject)),
                     .services = g->parts,
                     .found = ((struct preparation *)req->state)->found,
@@ -72,10 +72,9 @@ static void fill(struct gathering *g)
         w.causes = causes_read(req->image, req->node->self.troubles, &req->arena);
     FOR_EACH (s, g->merge.sources, g->merge.count)
         why_learn(&w, &s->facts);
-    if (status.leader_id < 0)
-        why_say(&w, WHY_PROBLEM,
-                "This broker cannot reach a controller. Nothing changes until it reaches a "
-                "majority of the voters. What follows is the last known state.");
+    if (!verdict_is_current(w.verdict))
+        why_say(&w, WHY_PROBLEM, "%c%s. %s.", toupper(w.verdict->text[0]), w.verdict->text + 1,
+                w.verdict->advice);
     out->error_code = (int16_t)explain(g, &w);
     FOR_EACH (id, g->unavailable, g->unavailable_count)
         why_say(&w, WHY_FACT, "Node %d did not answer, so its information is missing here.", *id);

@@ -1,8 +1,10 @@
 /* Whether this node lives, and whether it is ready. */
 #include "broker/observe/metrics/probes.h"
 
+#include <ctype.h>
 #include <stdio.h>
 
+#include "broker/core/cluster/own_verdict.h"
 #include "broker/core/cluster/reach_survey.h"
 #include "broker/core/net/net.h"
 #include "broker/self.h"
@@ -28,7 +30,7 @@ struct probes {
     struct mutex lock;
     char cut[CUT_SIZE]; /* guarded by lock; what the last survey found */
     /* HTTP thread only */
-    char said[CUT_SIZE + DEMOTION_CAUSE_SIZE];
+    char said[CUT_SIZE + DEMOTION_CAUSE_SIZE + 2 * VERDICT_TEXT_SIZE];
     int64_t pinged_ms;
     bool caught_up;
 };
@@ -130,6 +132,14 @@ static const char *why_demoted(struct probes *p, const struct image *img)
     return p->said;
 }
 
+static const char *verdict_say(struct probes *p, const struct verdict *v)
+{
+    if (verdict_is_current(v))
+        return "The broker is fenced.\n";
+    snprintf(p->said, sizeof(p->said), "%c%s. %s.\n", toupper(v->text[0]), v->text + 1, v->advice);
+    return p->said;
+}
+
 static const char *why_not_ready(struct probes *p)
 {
     const struct self *self = p->from.self;
@@ -139,13 +149,11 @@ static const char *why_not_ready(struct probes *p)
         return "The logs are being loaded.\n";
     if (p->started_ms == 0)
         return "The node waits for the cluster.\n";
-    if (!p->is_broker) {
-        struct quorum_status status;
-        quorum_status(p->from.quorum, &status);
-        return status.leader_id < 0 ? "The quorum has no leader.\n" : why_not_linked(p);
-    }
-    if (self->fenced || !self_has_lease(self))
-        return "The broker has lost contact with the controller.\n";
+    struct verdict verdict = own_verdict(p->from.config, self, p->from.quorum);
+    if (!verdict.ready)
+        return verdict_say(p, &verdict);
+    if (!p->is_broker)
+        return why_not_linked(p);
     struct image *img = quorum_image(p->from.quorum);
     p->caught_up = p->caught_up || clock_monotonic_ms() - p->started_ms > CATCH_UP_MS ||
                    (img != NULL && is_in_sync(img, self->id));

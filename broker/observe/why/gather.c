@@ -3,7 +3,8 @@
 
 #include <errno.h>
 
-#include "broker/core/cluster/peers.h"
+#include "broker/core/cluster/own_verdict.h"
+#include "broker/core/cluster/reach_survey.h"
 #include "broker/observe/events/events.h"
 #include "coord/controller/report.h"
 #include "proto/base/clock.h"
@@ -143,6 +144,15 @@ static void ask(void *arg)
         one_done(g);
 }
 
+static void roll_called(void *arg, const struct reach *roll)
+{
+    struct gathering *g = arg;
+    const struct services *p = g->parts;
+    g->verdict = own_verdict_after(own_verdict(p->config, p->self, p->quorum), roll, p->quorum,
+                                   g->req->image, &g->req->arena);
+    one_done(g);
+}
+
 static void source_add(struct merge *m, int32_t node)
 {
     if (m->count == 0 || node != m->sources[0].node)
@@ -182,7 +192,10 @@ enum error_code gather_begin(const struct gathering *wanted, struct slice cursor
     if (merge_cursor_read(&g->merge, cursor) < 0)
         return ERR_INVALID_REQUEST;
     hold(req);
-    g->open = g->merge.count;
+    g->open = g->merge.count + g->question.explains;
+    if (g->question.explains)
+        reach_roll_call(&(struct reach_question){g->parts->self->id, g->parts->quorum,
+                                                 g->parts->peers, req->thread, roll_called, g});
     for (int i = 1; i < g->merge.count; i++) {
         struct call *call = arena_need(&req->arena, sizeof(*call));
         *call = (struct call){.g = g, .source = &g->merge.sources[i]};

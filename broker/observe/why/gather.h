@@ -8,6 +8,7 @@
 #include "broker/observe/why/facts.h"
 #include "broker/observe/why/merge.h"
 #include "broker/observe/why/visibility.h"
+#include "proto/verdict.h"
 
 /* In the request's arena. */
 struct gathering {
@@ -24,6 +25,7 @@ struct gathering {
     int32_t events_count;
     int32_t *unavailable;
     int32_t unavailable_count;
+    struct verdict verdict; /* only if the question explains */
 
     int open; /* answers that will still come */
 };

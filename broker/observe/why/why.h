@@ -11,6 +11,7 @@
 #include "coord/image/topic_config.h"
 #include "proto/base/map.h"
 #include "proto/text/events_row.h"
+#include "proto/verdict.h"
 
 #define WHY_RECENT_MS 600000
 #define WHY_EVENTS    200 /* of each kind, from each node */
@@ -28,9 +29,9 @@ struct why {
     const struct image *img;
     struct visibility visibility;
     const struct config_node *settings; /* NULL: the client may not see the topic's settings */
-    int32_t controller;                 /* -1: none */
-    bool votes;                         /* the broker that is explained is a voter */
-    const struct events_row *events;    /* of the subject, the newest first */
+    const struct verdict *verdict;
+    bool votes;                      /* the broker that is explained is a voter */
+    const struct events_row *events; /* of the subject, the newest first */
     int32_t events_count;
     struct causes causes;     /* none if the client may not describe the cluster */
     struct map replicas;      /* why_learn() fills these three */

@@ -35,7 +35,7 @@ static struct counts counts_of(const struct image *img, int32_t id)
 static void up_tell(struct why *w, const struct image_broker *b, const struct counts *s)
 {
     why_say(w, WHY_FACT, "Broker %d is up%s. It has %s, and leads %s.", b->node_id,
-            w->controller == b->node_id ? ", and is the active controller" : "",
+            w->verdict->controller == b->node_id ? ", and is the active controller" : "",
             why_counted(w, s->replicas, "replica"), why_counted(w, s->leaders, "partition"));
     if (s->leaders < s->preferred && !broker_is_demoted(w->img, b->node_id))
         why_more(w,
@@ -57,7 +57,7 @@ static void away_tell(struct why *w, const struct image_broker *b, int32_t id,
                       const struct counts *s)
 {
     const char *state = b == NULL          ? "is not registered"
-                        : !b->fenced       ? "is stopping"
+                        : !b->fenced       ? (b->shutting_down ? "is stopping" : "does not answer")
                         : b->shutting_down ? "is down after a controlled shutdown"
                                            : "is down";
     why_say(w, b != NULL || s->replicas > 0 ? WHY_PROBLEM : WHY_FACT, "Broker %d %s. It has %s.",
@@ -81,7 +81,7 @@ enum error_code why_broker(struct why *w, int32_t id)
         return ERR_BROKER_ID_NOT_REGISTERED;
     if (b == NULL && s.replicas == 0 && w->votes)
         why_say(w, WHY_FACT, "Node %d is a voter of the quorum, but not a broker.", id);
-    else if (b == NULL || b->fenced || b->shutting_down)
+    else if (b == NULL || b->fenced || b->shutting_down || verdict_doubt(w->verdict, id) != NULL)
         away_tell(w, b, id, &s);
     else
         up_tell(w, b, &s);

@@ -37,6 +37,8 @@ static void replica_tell(struct why *w, const struct image_topic *topic, int32_t
     else if (b->fenced || b->shutting_down)
         why_more(w, " Broker %d is %s, and catches up once it runs again.", id,
                  b->fenced ? "down" : "stopping");
+    else if (verdict_doubt(w->verdict, id) != NULL)
+        why_more(w, " Broker %d does not answer.", id);
     else if (ids_contain(p->offline, p->offline_count, id))
         why_more(w, " The replica on broker %d has failed: see millrace why broker %d.", id, id);
     else if (demotion_of(w->img, topic->id, index, id) != DEMOTION_NONE)
@@ -238,10 +240,11 @@ static void state_tell(struct why *w, const struct why_span *s)
     offline_tell(w, s);
     behind_tell(w, s);
     moves_tell(w, s);
-    if (w->reasons.count == before && s->end - s->first == 1)
+    bool well = w->reasons.count == before && verdict_is_current(w->verdict);
+    if (well && s->end - s->first == 1)
         why_say(w, WHY_FACT, "Broker %d leads partition %d, and all replicas are in sync.",
                 s->topic->partitions[s->first].leader, s->first);
-    else if (w->reasons.count == before)
+    else if (well)
         why_say(w, WHY_FACT, "All %d partitions have a leader, and all replicas are in sync.",
                 s->end);
     FOR_EACH (row, w->causes.rows, w->causes.count) {

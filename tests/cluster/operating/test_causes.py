@@ -4,10 +4,13 @@ import re
 import signal
 import socket
 import subprocess
+import urllib.error
+import urllib.request
 
+import pytest
 from commands import BINARY, command
 from console_api import Api
-from metrics import scrape, value
+from metrics import scrape, url, value
 from millrace_cluster import until
 from ports import port_block
 
@@ -23,6 +26,14 @@ def told(address, words, text):
         done = run(address, *words)
         return done if text.lower() in done.stdout.lower() else None
     return until(look, 40, f"{text!r} from {words}")
+
+
+def probe(cluster, node, name):
+    try:
+        with urllib.request.urlopen(url(cluster, node, f"/{name}"), timeout=10) as answer:
+            return answer.status, answer.read().decode()
+    except urllib.error.HTTPError as refusal:
+        return refusal.code, refusal.read().decode()
 
 
 def advertise(cluster, node, address):
@@ -83,7 +94,41 @@ def test_doctor_checks_the_others_while_its_first_broker_hangs(cluster):
     assert [f["node"] for f in found if f["check"] == "fenced"] == [1]
     assert sum(f["check"] == "disk" for f in found) == 2
     cluster.pause(2)
-    told(cluster.address(3), ["doctor"], "BAD   node 3 knows no controller")
+    told(cluster.address(3), ["doctor"], "BAD   node 3 has lost the majority")
+
+
+@pytest.mark.parametrize("leads, at_once", [(True, True), (False, True), (True, False)])
+def test_a_lost_majority_is_named_first_and_nothing_is_promised(cluster, leads, at_once):
+    cluster.create_topic("orders", 3)
+    left = next(n for n in (1, 2, 3) if (n == cluster.controller()) == leads)
+    first, second = sorted({1, 2, 3} - {left})
+    address, api = cluster.address(left), Api(cluster, left)
+    cluster.kill(first)
+    if not at_once:
+        told(address, ["cluster", "status"], f"{first}  down")
+    cluster.kill(second)
+    lost = f"ode {left} has lost the majority: it reaches 1 of 3 voters, and nodes {first} and " \
+           f"{second} do not answer"
+
+    def check():
+        status = json.loads(run(address, "cluster", "status", "--json").stdout)
+        overview = api.get("cluster")
+        assert lost in status["problems"][0]["text"] and not status["current"]
+        assert lost in overview["problems"][0]["sentence"] and overview["controller"] is None
+        assert overview["health"]["state"] == "bad" and "still work" not in json.dumps(overview)
+        for report in status, overview:
+            assert [b["id"] for b in report["brokers"] if b["state"] == "up"] == [left]
+        for words in ("cluster status", "cluster status --full", "why topic orders",
+                      f"why broker {second}", "doctor"):
+            done = run(cluster.bootstrap(), *words.split())
+            assert done.returncode == 1 and lost in done.stdout.splitlines()[0], done.stdout
+            assert not re.search(rf"are in sync|: in sync|0 offline|\b({first}|{second}) +(is )?up",
+                                 done.stdout), done.stdout
+    check()  # The node may still have its lease, and may still lead the quorum.
+    until(lambda: "majority" in probe(cluster, left, "readyz")[1])
+    assert [probe(cluster, left, path)[0] for path in ("readyz", "livez")] == [503, 200]
+    assert api.get("topics/orders")["state"] == "unknown"
+    check()
 
 
 def test_a_node_that_only_votes_shows_the_troubles_of_others(tmp_path):

@@ -20,8 +20,8 @@ static int64_t looks(struct kit *k, struct controller *c, int64_t now_ms, int co
 static void assert_reported(struct kit *k, const char *wanted)
 {
     struct buffer text = {0};
-    struct quorum_status status = {.leader_id = 1};
-    report_write(kit_image(k), &status, NULL, 0, &text);
+    struct verdict verdict = verdict_of((struct verdict_facts){.node = 1, .controller = 1});
+    report_write(kit_image(k), &verdict, NULL, 0, &text);
     buffer_append(&text, "", 1);
     const char *line = strstr((const char *)text.data, "balance ");
     if (wanted == NULL)
