@@ -17,6 +17,7 @@
 #include "broker/features/tier/store/seal.h"
 #include "cli/commands.h"
 #include "cli/mirror/sides.h"
+#include "cli/node/lasting.h"
 #include "cli/node/store_options.h"
 #include "cli/output/table.h"
 #include "coord/image/topic_name.h"
@@ -346,6 +347,8 @@ int run_backup_create(struct cluster *c, const struct args *a)
     int status = store_config_read(&config, a);
     if (status == STATUS_DONE)
         status = arg_number(a, "keep", 1, INT32_MAX, &keep);
+    if (status == STATUS_DONE)
+        status = lasting_check(a->words.items[0]);
     if (status == STATUS_DONE && channel_version(c->first, API_COPY_METADATA, 0) < 0)
         status =
             say(STATUS_REFUSED, "the broker is not Millrace, or too old. See docs/node-backups.md");
