@@ -2,39 +2,77 @@
 import contextlib
 import json
 import pathlib
+import re
 import shutil
 import subprocess
 import tempfile
+import textwrap
 
 from engine import ROOT, Failure, provided, run, say, until
 
+READY = "millrace-ready"  # the image that the stories' Dockerfile copies, once there is one
+
+
+def check_out_as_on_windows(folder):
+    """Writes the files of this tree with CRs, unless .gitattributes forbids it, and no links."""
+    with tempfile.TemporaryDirectory() as store:
+        git = ["git", f"--git-dir={store}"]
+        run(*git, "init", "-q")
+        run(*git, f"--work-tree={ROOT}", "add", "-A", cwd=ROOT)
+        run(*git, f"--work-tree={folder}", "-c", "core.autocrlf=true", "-c", "core.symlinks=false",
+            "checkout-index", "-af", cwd=folder)
+
+
+def blocks(page, heading):
+    """The indented blocks of one section of a page."""
+    text = pathlib.Path(ROOT, page).read_text(encoding="utf-8")
+    section = re.search(rf"^#+ {heading}\n(.*?)(?=^#|\Z)", text, re.M | re.S)[1]
+    return [textwrap.dedent(block) for block in re.findall(r"(?:^    .*\n)+", section, re.M)]
+
 
 class Cluster:
+    """It begins without the image `millrace`, in a checkout of its own."""
+
     def __init__(self, engine, program):
         """`program` is Compose 1.29, or a later one, which becomes `docker compose`."""
         self.engine = engine
         self.login = []  # options of kcat
         self.host = "127.0.0.1"
-        self.dir = pathlib.Path(tempfile.mkdtemp(dir=engine.dir))
-        self.environment = {**engine.environment, "DOCKER_CONFIG": str(self.dir)}
+        self.folder = "."  # where commands run, relative to the checkout
+        home = pathlib.Path(tempfile.mkdtemp(dir=engine.dir))
+        self.dir = home / "millrace"
+        self.environment = {**engine.environment, "DOCKER_CONFIG": str(home)}
         version = run(program, "version", "--short").strip()
         self.command = "docker-compose" if version.startswith("1.") else "docker compose"
         if self.command == "docker compose":
-            (self.dir / "cli-plugins").mkdir()
-            (self.dir / "cli-plugins/docker-compose").symlink_to(program)
-        self.check_out(ROOT)
+            (home / "cli-plugins").mkdir()
+            (home / "cli-plugins/docker-compose").symlink_to(program)
+        self.compiles = not engine.docker("images", "-q", READY)
+        if engine.docker("images", "-q", "millrace"):
+            engine.docker("rmi", "millrace")
+        self.dir.mkdir()
+        self.check_out()
         say(f"with Compose {version}")
 
-    def check_out(self, source):
-        """The cluster runs in a copy of the files, because it writes .env beside them."""
+    def check_out(self):
+        check_out_as_on_windows(self.dir)
+        if not self.compiles:
+            (self.dir / "deploy/Dockerfile").write_text(f"FROM {READY}\n")
+
+    def check_out_release(self, source):
         shutil.copy(f"{source}/docker-compose.yml", self.dir)
         shutil.copytree(f"{source}/deploy", self.dir / "deploy", dirs_exist_ok=True)
 
-    def shell(self, lines):
+    def shell(self, lines, timeout_s=600):
         """Runs commands as a user types them."""
         return run(*self.engine.enter(), "bash", "-eo", "pipefail", "-O", "expand_aliases", "-c",
-                   lines.replace("docker compose", self.command), cwd=self.dir,
-                   env=self.environment, stdin=subprocess.DEVNULL, timeout_s=600)
+                   lines.replace("docker compose", self.command), cwd=self.dir / self.folder,
+                   env=self.environment, stdin=subprocess.DEVNULL, timeout_s=timeout_s)
+
+    def attempt(self, line):
+        """The status of a command that may fail, and all that it printed."""
+        printed, _, status = self.shell(f"set +e; {line} 2>&1; echo -n $'\\n'$?").rpartition("\n")
+        return int(status), printed
 
     def become_admin(self):
         authority, password = (

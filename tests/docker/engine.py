@@ -78,8 +78,8 @@ class Engine:
         self.namespace = f"millrace-docker-{os.getpid()}"
         self.process = None
         self.environment = {**os.environ, "DOCKER_HOST": f"unix://{folder}/socket",
-                            "DOCKER_BUILDKIT": "0", "COMPOSE_PROJECT_NAME": "millrace-test"}
-        for name in [n for n in self.environment if n.startswith("MILLRACE")]:
+                            "DOCKER_BUILDKIT": "0"}
+        for name in [n for n in self.environment if n.startswith(("MILLRACE", "COMPOSE"))]:
             del self.environment[name]
 
     def start(self, inside):
@@ -156,9 +156,10 @@ def slim(root):
         shutil.rmtree(f"{root}/{name}", ignore_errors=True)
 
 
-def build(engine, options):
+def base_image(engine):
+    """Returns the name of the image that the Dockerfile begins with."""
     base = BASE or "millrace-test-base"
-    if not BASE:
+    if not BASE and not engine.docker("images", "-q", base):
         root = f"{engine.dir}/base"
 
         def bootstrap():
@@ -171,9 +172,18 @@ def build(engine, options):
         with subprocess.Popen(["tar", "-C", root, "-c", "."], stdout=subprocess.PIPE) as tar:
             engine.docker("import", "-", base, stdin=tar.stdout)
         shutil.rmtree(root)
+    return base
+
+
+def build(engine, options):
+    base = base_image(engine)
     download(lambda: engine.docker("build", "--network", "host", "--build-arg", f"BASE={base}",
                                    *options, "-t", "millrace", "-f", "deploy/Dockerfile", ".",
                                    cwd=ROOT))
+    check_image(engine)
+
+
+def check_image(engine):
     size = int(engine.docker("image", "inspect", "-f", "{{.Size}}", "millrace"))
     say(f"image built, {size / 1e6:.0f} MB")
     if size > IMAGE_BYTES_MAX:

@@ -11,7 +11,7 @@ import time
 from confluent_kafka import Producer
 
 PAUSE_S = 0.01
-TIMEOUT_S = 120
+TIMEOUT_S = 300  # it outlasts a step in which the cluster has no majority
 
 
 def main(topic, *settings):

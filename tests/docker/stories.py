@@ -1,10 +1,9 @@
 """What users do with docker-compose.yml. Each story begins without volumes."""
-import pathlib
 import re
 import sys
 
 from composed import Load, consume, expect, numbered
-from engine import ROOT, run, say, until
+from engine import run, say, until
 
 HOST = "127.0.0.2"  # reachable only if MILLRACE_BIND counts, and in no certificate by default
 OUTSIDE = f"MILLRACE_HOST={HOST} MILLRACE_BIND=0.0.0.0"
@@ -141,22 +140,6 @@ def end(cluster):
 # ---- stories ------------------------------------------------------------------------------------
 
 
-def readme(cluster):
-    """The lines of README.md. Then that cluster is secured while it runs."""
-    text = pathlib.Path(ROOT, "README.md").read_text(encoding="utf-8")
-    lines = re.search(r"## Kill a node.*\n\n((?:    .*\n)+)", text)[1]
-    printed = cluster.shell(lines)
-    say(printed)
-    expect("the README's lines read everything", re.findall(r"^\d+$", printed, re.M), ["1000"])
-    until("broker 4 is filled", 60, lambda: 4 in holders(cluster, "numbers"))
-    expect_consoles(cluster)
-    cluster.shell("MILLRACE_SECURITY=on docker compose up -d")
-    cluster.become_admin()
-    expect_consoles(cluster)
-    expect("an open cluster is closed with its records",
-           sorted(map(int, consume(cluster.host_kcat, "numbers"))), list(range(1, 1001)))
-
-
 def secured(cluster):
     start(cluster, "MILLRACE_REGISTRY=on")
     clients_inside_and_outside(cluster)
@@ -190,12 +173,12 @@ def grow_and_shrink(cluster, variables=""):
 
 def upgrade(cluster, variables=""):
     """The last release makes the volumes, with its own file and image."""
-    cluster.check_out(f"{cluster.engine.dir}/before")
+    cluster.check_out_release(f"{cluster.engine.dir}/before")
     variables += " MILLRACE_IMAGE=millrace-before"
     start(cluster, variables)
     cluster.shell(f"{OUTSIDE} {variables} docker compose --profile scale up -d broker-4")
     cluster.await_healthy(4)
-    cluster.check_out(ROOT)
+    cluster.check_out()
     with Load(cluster, "load") as load:
         with load.step("the new file with the old image"):
             cluster.shell("deploy/compose up")
@@ -241,7 +224,6 @@ def registry(cluster):
            "8081" in cluster.engine.docker("ps", "--format", "{{.Ports}}"), False)
 
 
-SHORT = {"readme": readme, "secured": secured}
 LONG = {"grow-secured": grow_and_shrink,
         "grow-open": lambda cluster: grow_and_shrink(cluster, "MILLRACE_SECURITY=off"),
         "upgrade-open": lambda cluster: upgrade(cluster, "MILLRACE_SECURITY=off"),

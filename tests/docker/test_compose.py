@@ -4,6 +4,7 @@
 The tests check what the nodes share, what must differ, and that every setting exists. They also run
 deploy/docker-setup in a folder that stands for its volumes.
 """
+import contextlib
 import fcntl
 import json
 import os
@@ -15,8 +16,9 @@ import sys
 import tempfile
 import unittest
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-SKIPPED = 77
+from composed import check_out_as_on_windows
+from engine import ROOT, SKIPPED, Failure, Skip, provided
+
 # Debian's docker-compose brings PyYAML for the system's Python, not for every python3.
 AS_JSON = "import json, sys, yaml; json.dump(yaml.safe_load(sys.stdin), sys.stdout)"
 
@@ -28,18 +30,23 @@ def compose_commands():
     if shutil.which("docker") and subprocess.run(
             ["docker", "compose", "version"], capture_output=True).returncode == 0:
         found.append(["docker", "compose"])
+    with contextlib.suppress(Skip, Failure):
+        found.append([provided("lib/conda", "docker-compose") + "/docker-compose"])
     return found
 
 
 def services(command, folder, **variables):
     """All services, with the .env of `folder`."""
-    os.makedirs(os.path.join(folder, "deploy"), exist_ok=True)
-    for name in "docker-compose.yml", "deploy/compose-registry.yml":
-        shutil.copy(os.path.join(ROOT, name), os.path.join(folder, name))
+    shutil.copy(os.path.join(ROOT, "docker-compose.yml"), folder)
+    for path in pathlib.Path(ROOT, "deploy").glob("**/compose-*.yml"):
+        copy = folder / path.relative_to(ROOT)
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(path, copy)
     environment = {k: v for k, v in os.environ.items() if not k.startswith(("MILLRACE", "COMPOSE"))}
     profiles = [f"--profile=broker-{n}" for n in range(4, 10)]
-    text = subprocess.run([*command, "-p", "test", *profiles, "config"], cwd=folder, check=True,
-                          env={**environment, **variables}, capture_output=True, text=True).stdout
+    text = subprocess.run([*command, "-p", "test", *profiles, "--profile=cli", "config"],
+                          cwd=folder, check=True, env={**environment, **variables},
+                          capture_output=True, text=True).stdout
     parsed = subprocess.run(["/usr/bin/python3", "-c", AS_JSON], input=text, check=True,
                             capture_output=True, text=True).stdout
     return json.loads(parsed)["services"]
@@ -74,6 +81,37 @@ class Compose(unittest.TestCase):
         self.assertEqual(self.nine["broker-4"]["profiles"], ["broker-4", "scale"])
         for name in (f"broker-{n}" for n in range(5, 10)):
             self.assertEqual(self.nine[name]["profiles"], [name])
+
+    def test_no_two_build_at_once_and_only_a_named_image_is_pulled(self):
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        found = services(self.command, folder)
+        builders = {name for name, service in found.items() if "build" in service}
+        if subprocess.check_output([*self.command, "version", "--short"]).startswith(b"1."):
+            self.assertEqual(builders, {"secrets", "broker-1"})  # in turn, and `secrets` first
+            return
+        self.assertEqual(builders, {"broker-1"})
+        self.assertEqual({service["pull_policy"] for service in found.values()}, {"never"})
+        named = services(self.command, folder, MILLRACE_IMAGE="other:1")
+        self.assertEqual(named["secrets"]["pull_policy"], "missing")
+
+    def test_each_port_can_be_changed_and_is_remembered(self):
+        volumes = self.new_volumes()
+        ports = {f"MILLRACE_PORT_{n}".removesuffix("_1"): str(7000 + n) for n in range(1, 10)}
+        self.up(volumes, **ports)
+        found = services(self.command, volumes / "project")
+        for n in range(1, 10):
+            node = found[f"broker-{n}"]
+            told = addresses(node["environment"]["KAFKA_ADVERTISED_LISTENERS"])["OUTSIDE"][1]
+            self.assertEqual((told, published_port(node)), (7000 + n, (7000 + n, 9092)))
+
+    def test_clients_get_the_certificate_and_nothing_else(self):
+        volumes = self.new_volumes()
+        self.set_up(volumes)
+        (public,) = (volumes / "clients").iterdir()
+        self.assertEqual(public.read_text(), (volumes / "secrets/authority.pem").read_text())
+        self.assertEqual(public.stat().st_mode & 0o777, 0o644)
+        shutil.rmtree(volumes / "clients")  # as with the docker-compose.yml of a release
+        self.assertTrue(self.is_closed(volumes))
 
     def test_each_has_its_own_number_volume_port_and_a_health_check(self):
         nodes = self.nine.values()
@@ -254,15 +292,29 @@ class Compose(unittest.TestCase):
         self.assertTrue(self.is_closed(volumes, "on"))
 
 
+class Windows(unittest.TestCase):
+    def test_a_checkout_has_the_same_files(self):
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        check_out_as_on_windows(folder)
+        files = [path.relative_to(folder) for path in folder.rglob("*") if path.is_file()]
+        self.assertIn(pathlib.Path("deploy/install"), files)
+        self.assertEqual([str(name) for name in files
+                          if (folder / name).read_bytes() != (ROOT / name).read_bytes()], [])
+
+    def test_the_chart_has_copies_in_place_of_links(self):
+        for copy in pathlib.Path(ROOT, "deploy/helm/millrace/monitoring").iterdir():
+            original = pathlib.Path(ROOT, "deploy", copy.name)
+            self.assertTrue(copy.read_bytes() == original.read_bytes(), f"cp {original} {copy}")
+
+
 def main():
     commands = compose_commands()
     if not commands:
         print("skipped: neither docker-compose nor docker compose is installed")
         return SKIPPED
-    suite = unittest.TestSuite()
+    suite = unittest.defaultTestLoader.loadTestsFromTestCase(Windows)
     for command in commands:
-        case = type("Compose_" + "_".join(command).replace("-", "_"), (Compose,),
-                    {"command": command})
+        case = type(" ".join(command), (Compose,), {"command": command})
         suite.addTests(unittest.defaultTestLoader.loadTestsFromTestCase(case))
     return 0 if unittest.TextTestRunner(verbosity=2).run(suite).wasSuccessful() else 1
 
