@@ -1,5 +1,5 @@
 # libraft, as PkgConfig::RAFT. It is linked statically: few systems have this version, and only then
-# can coord/quorum/aio.c stand between it and the kernel.
+# can aio.c and raft_files.c in coord/quorum stand between it and the kernel.
 if(NOT CMAKE_CROSSCOMPILING)
   # Where deploy/install puts the one that it builds. Not every pkg-config looks there by itself.
   set(ENV{PKG_CONFIG_PATH} "$ENV{PKG_CONFIG_PATH}:/usr/local/lib/pkgconfig")
@@ -17,7 +17,9 @@ if(NOT RAFT_FOUND OR NOT pkgcfg_lib_RAFT_raft)
 endif()
 include_directories(SYSTEM ${RAFT_INCLUDE_DIRS})
 
-set(RAFT_LINK_OPTIONS LINKER:--undefined=__wrap_io_setup)
-foreach(call io_setup io_destroy io_submit io_getevents)
+set(RAFT_LINK_OPTIONS LINKER:--undefined=__wrap_io_setup
+                      LINKER:--undefined=__wrap_UvFsCreateTempFile)
+foreach(call io_setup io_destroy io_submit io_getevents
+             UvFsCreateTempFile UvFsFinalizeTempFile UvFsProbeCapabilities)
   list(APPEND RAFT_LINK_OPTIONS LINKER:--wrap=${call})
 endforeach()

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "coord/quorum/quorum_internal.h"
+#include "coord/quorum/raft_files.h"
 #include "proto/base/logging.h"
 #include "proto/base/troubles.h"
 
@@ -83,13 +84,24 @@ void folder_note(const struct quorum *q, int err)
         troubles_clear(q->options.troubles, TROUBLE_FOLDER, -1, q->dir);
 }
 
-void folder_note_retry(const struct quorum *q)
+void folder_note_retries(const struct quorum *q)
 {
-    int err = look(q, SEGMENT_BYTES);
-    if (err != 0)
-        troubles_note(q->options.troubles, TROUBLE_FOLDER, -1, q->raft_dir, strerror(-err));
-    else
+    char text[200];
+    if (!q->log.segment_fails && !q->log.snapshot_fails) {
         troubles_clear(q->options.troubles, TROUBLE_FOLDER, -1, q->raft_dir);
+        return;
+    }
+    int err = look(q, SEGMENT_BYTES);
+    if (err != 0) {
+        snprintf(text, sizeof(text), "%s", strerror(-err));
+    } else if (q->log.segment_fails) {
+        snprintf(text, sizeof(text), "a new file of the metadata log cannot be created");
+    } else {
+        err = raft_files_snapshot_error();
+        snprintf(text, sizeof(text), "a snapshot of the metadata cannot be written%s%s",
+                 err != 0 ? ": " : "", err != 0 ? strerror(-err) : "");
+    }
+    troubles_note(q->options.troubles, TROUBLE_FOLDER, -1, q->raft_dir, text);
 }
 
 void folder_note_full(void *arg)

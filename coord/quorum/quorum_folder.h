@@ -14,8 +14,9 @@ struct quorum;
 int folder_check_rights(const struct quorum *q) MUST_CHECK;
 /* Notes the result of a write to the folder, 0 or -errno, among the node's troubles. */
 void folder_note(const struct quorum *q, int err);
-/* libraft could not create a file, and tries again. Any thread. */
-void folder_note_retry(const struct quorum *q);
+/* Notes among the node's troubles which file libraft is trying again to write, or that there is
+ * none any more. Call it for each attempt, and after a success. */
+void folder_note_retries(const struct quorum *q);
 /* The database's callback for a full disk. `arg` is the quorum. */
 void folder_note_full(void *arg);
 /* Blocks while the folder has such an error, so the node acknowledges nothing meanwhile. Returns

@@ -260,7 +260,6 @@ static void encode_done(uv_work_t *work, int status)
         job->cb(job->req, RAFT_TOOBIG);
         return;
     }
-    LOG_INFO("metadata snapshot", "index=%llu size=%zu", job->snapshot->index, job->size);
     q->snapshot_bytes = (int64_t)job->size;
     unsigned trailing = trailing_on_disk(q, job);
     int rv = log_snapshot_put(q, trailing, job->whole == 0 ? job->first : 0, job->req,

@@ -88,6 +88,12 @@ static void write_failed(const struct quorum *q, const char *error)
     abort();
 }
 
+static void retries_note(const struct quorum *q, bool *kind_fails, bool fails)
+{
+    *kind_fails = fails;
+    folder_note_retries(q);
+}
+
 static void notes_write(struct quorum *q, bool sync)
 {
     int err = check_cuts_write(&q->log, sync);
@@ -283,6 +289,11 @@ static void put_done(struct raft_io_snapshot_put *req, int status)
     }
     if (status != 0 && status != RAFT_CANCELED)
         write_failed(wrap->q, raft_strerror(status));
+    if (status == 0)
+        retries_note(wrap->q, &wrap->q->log.snapshot_fails, false);
+    if (status == 0 && wrap->trailing != 0)
+        LOG_INFO("metadata snapshot", "index=%llu size=%zu", wrap->snapshot->index,
+                 wrap->snapshot->bufs[0].len);
     log_take(wrap->q);
     wrap->cb(wrap->inner, status);
     free(wrap);
@@ -329,26 +340,45 @@ void log_turn(const struct quorum *q)
         write_failed(q, q->io.errmsg);
 }
 
-/*
- * libraft 0.22.1 creates its files ahead. If it cannot sync the folder then, it leaves the new file
+/* Returns what follows `words` at the beginning of `message`, or NULL. */
+static const char *text_after(const char *message, const char *words)
+{
+    return strncmp(message, words, strlen(words)) == 0 ? message + strlen(words) : NULL;
+}
+
+/* libraft 0.22.1 creates its files ahead. If it cannot sync the folder then, it leaves the new file
  * there, and all further attempts fail because the file exists. The log would stand still for ever.
- * Only this trace tells that an attempt is about to begin. Traces come on any thread.
+ * Call this right before an attempt. */
+static void segment_retry(struct quorum *q, const char *name)
+{
+    char path[4096];
+    retries_note(q, &q->log.segment_fails, true);
+    snprintf(path, sizeof(path), "%s/%s", q->raft_dir, name);
+    if (unlink(path) == 0)
+        LOG_WARN("could not prepare a file of the raft log, trying again", "file=%s", path);
+}
+
+/*
+ * libraft 0.22.1 tries for ever to create a file of the log and to write a snapshot, and only its
+ * trace tells of that. Its other two retries are noticed elsewhere: an append by log_turn(), and a
+ * connection by the transport. Traces come on any thread, but the three below on the quorum's.
  */
 static void traced(struct raft_tracer *tracer, int type, const void *info)
 {
-    static const char RETRY[] = "retry creating segment ";
-    const struct quorum *q = tracer->impl;
+    struct quorum *q = tracer->impl;
     const struct raft_tracer_info *trace = info;
     if (q->raft.tracer != NULL) /* with LIBRAFT_TRACE */
         q->raft.tracer->emit(q->raft.tracer, type, info);
-    if (type != RAFT_TRACER_DIAGNOSTIC ||
-        strncmp(trace->diagnostic.message, RETRY, strlen(RETRY)) != 0)
+    if (type != RAFT_TRACER_DIAGNOSTIC)
         return;
-    char path[4096];
-    folder_note_retry(q);
-    snprintf(path, sizeof(path), "%s/%s", q->raft_dir, trace->diagnostic.message + strlen(RETRY));
-    if (unlink(path) == 0)
-        LOG_WARN("could not prepare a file of the raft log, trying again", "file=%s", path);
+    const char *message = trace->diagnostic.message;
+    const char *segment = text_after(message, "retry creating segment ");
+    if (segment != NULL)
+        segment_retry(q, segment);
+    else if (text_after(message, "completed creation of ") != NULL)
+        retries_note(q, &q->log.segment_fails, false);
+    else if (text_after(message, "retry snapshot write") != NULL)
+        retries_note(q, &q->log.snapshot_fails, true);
 }
 
 int log_init(struct quorum *q)

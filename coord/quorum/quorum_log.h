@@ -41,7 +41,8 @@ struct quorum_log {
     bool promises_failed;  /* the node goes on without the note */
     _Atomic bool given_up; /* the node is being stopped, so it does not wait for the folder */
     struct raft_tracer tracer;
-    int spare[LOG_SPARE]; /* reserved descriptors; 0: given up */
+    bool segment_fails, snapshot_fails; /* libraft is trying again to write such a file */
+    int spare[LOG_SPARE];               /* reserved descriptors; 0: given up */
     int64_t complained_ms;
     int (*io_load)(struct raft_io *, raft_term *, raft_id *, struct raft_snapshot **, raft_index *,
                    struct raft_entry **, size_t *);

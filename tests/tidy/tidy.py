@@ -259,7 +259,8 @@ BANNED_OUTSIDE = [ # calls, the files that may use them, what to use elsewhere
     (r"[\w.>-]*curl_(easy|multi)_\w+", r"broker/core/net/web\.c$", "broker/core/net/web.h"),
     (r"gettimeofday|time|sleep", r"proto/base/", "proto/base/clock.h"),
     (r"fsync|fdatasync|sync_file_range|ftruncate|pwritev?2?|preadv?2?",
-     r"replication/log/files/(fs|page_cache)\.c$|coord/quorum/(quorum_marker|aio)\.c$|proto/",
+     r"replication/log/files/(fs|page_cache)\.c$|coord/quorum/(quorum_marker|aio|raft_files)\.c$|"
+     r"proto/",
      "the table in replication/log/files/fs.h"),
 ]
 PURE_BANNED = (r"clock_\w+|pthread_\w+|open|openat|fopen|read|write|pread|pwrite|recv|send|socket|"

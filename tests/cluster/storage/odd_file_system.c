@@ -1,0 +1,48 @@
+/* Preloaded into a node. Its file system has no O_TMPFILE, no O_DIRECT and no hard links. While the
+ * file $FAILING exists, each new file whose path contains that file's text fails with EDQUOT. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <linux/fcntl.h>
+#include <sys/syscall.h>
+
+int open64(const char *path, int flags, int mode);
+int fcntl64(int fd, int command, long argument);
+
+static int refuse(int error)
+{
+    errno = error;
+    return -1;
+}
+
+int open64(const char *path, int flags, int mode)
+{
+    char part[64] = "";
+    if ((flags & O_TMPFILE) == O_TMPFILE)
+        return refuse(EOPNOTSUPP);
+    if (flags & O_DIRECT)
+        return refuse(EINVAL);
+    int fd = flags & O_CREAT ? (int)syscall(SYS_openat, AT_FDCWD, getenv("FAILING"), 0) : -1;
+    if (fd >= 0) {
+        ssize_t size = read(fd, part, sizeof(part) - 1);
+        close(fd);
+        if (size > 0 && strstr(path, part) != NULL)
+            return refuse(EDQUOT);
+    }
+    return (int)syscall(SYS_openat, AT_FDCWD, path, flags, mode);
+}
+
+int fcntl64(int fd, int command, long argument)
+{
+    if (command == F_SETFL && (argument & O_DIRECT))
+        return refuse(EINVAL);
+    return (int)syscall(SYS_fcntl, fd, command, argument);
+}
+
+int linkat(int from_dir, const char *from, int to_dir, const char *to, int flags)
+{
+    (void)from_dir, (void)from, (void)to_dir, (void)to, (void)flags;
+    return refuse(EPERM);
+}
