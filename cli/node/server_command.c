@@ -132,11 +132,11 @@ static int dev_defaults(struct config *c, const struct args *a)
 /* A node with its own listeners may be one of several, so it takes no port unasked. */
 static int dev_console(struct config *c)
 {
-    int fd;
+    struct listening sockets;
     if (!slice_is_null(config_set_text(c, config_name(CONFIG_LISTENERS))) ||
         !slice_is_null(config_set_text(c, config_name(CONFIG_HTTP_LISTENER))))
         return 0;
-    int rc = addresses_listen("127.0.0.1", "9644", 1, &fd);
+    int rc = addresses_listen("127.0.0.1", 9644, 1, &sockets);
     if (rc < 0) {
         log_format_set(c);
         LOG_WARN("starting without the console",
@@ -144,7 +144,7 @@ static int dev_console(struct config *c)
                  strerror(-rc));
         return 0;
     }
-    close(fd);
+    addresses_listen_close(&sockets);
     return config_set(c, "http.listener=http://127.0.0.1:9644");
 }
 

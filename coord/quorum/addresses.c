@@ -10,6 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "proto/base/logging.h"
+
 void addresses_collect(struct addresses *out, const struct addrinfo *found)
 {
     *out = (struct addresses){0};
@@ -75,16 +77,16 @@ void addresses_unmap(struct sockaddr_storage *address)
     memcpy(address, &in, sizeof(in));
 }
 
-static int listen_at(const struct addrinfo *ai, int backlog, int *out)
+static int listen_at(const struct sockaddr *address, socklen_t size, int backlog, int *out)
 {
     int one = 1, none = 0, err = 0;
-    int fd = socket(ai->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    int fd = socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0)
         return -errno;
-    if (ai->ai_family == AF_INET6)
+    if (address->sa_family == AF_INET6)
         setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &none, sizeof(none));
     if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one)) != 0 ||
-        bind(fd, ai->ai_addr, ai->ai_addrlen) != 0 || listen(fd, backlog) != 0)
+        bind(fd, address, size) != 0 || listen(fd, backlog) != 0)
         err = -errno;
     if (err != 0)
         close(fd);
@@ -93,25 +95,88 @@ static int listen_at(const struct addrinfo *ai, int backlog, int *out)
     return err;
 }
 
-/* True when this machine does not have the address or its address family. */
-static bool is_elsewhere(int err)
+/* False when this machine does not have the address or its address family. The port must be 0. */
+static bool can_be_bound(const struct addrinfo *ai)
 {
-    return err == -EADDRNOTAVAIL || err == -EAFNOSUPPORT;
+    int fd = socket(ai->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0), one = 1;
+    if (fd < 0)
+        return errno != EAFNOSUPPORT;
+    /* This takes no port that another listener is about to use. */
+    setsockopt(fd, IPPROTO_IP, IP_BIND_ADDRESS_NO_PORT, &one, sizeof(one));
+    bool can = bind(fd, ai->ai_addr, ai->ai_addrlen) == 0 || errno != EADDRNOTAVAIL;
+    close(fd);
+    return can;
 }
 
-int addresses_listen(const char *host, const char *port, int backlog, int *fd)
+static bool is_loopback(const struct sockaddr *a)
+{
+    if (a->sa_family == AF_INET6)
+        return IN6_IS_ADDR_LOOPBACK(&((const struct sockaddr_in6 *)a)->sin6_addr);
+    return ntohl(((const struct sockaddr_in *)a)->sin_addr.s_addr) >> 24 == 127;
+}
+
+static int32_t bound_port(int fd)
+{
+    struct sockaddr_storage address = {0};
+    socklen_t size = sizeof(address);
+    CHECK(getsockname(fd, (struct sockaddr *)&address, &size) == 0);
+    return addresses_port(&address);
+}
+
+/* Each address is there once, though a hosts file may list it twice. */
+static struct addresses look_up(const char *host, int32_t port)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE}, *found = NULL;
-    int err = -EADDRNOTAVAIL;
-    *fd = -1;
-    if (getaddrinfo(host[0] != '\0' ? host : "::", port, &hints, &found) == 0)
-        for (const struct addrinfo *ai = found; ai != NULL && is_elsewhere(err); ai = ai->ai_next)
-            err = listen_at(ai, backlog, fd);
-    if (found != NULL)
-        freeaddrinfo(found);
-    if (host[0] == '\0' && is_elsewhere(err)) /* this machine has no IPv6 */
-        return addresses_listen("0.0.0.0", port, backlog, fd);
-    return err;
+    struct addresses all = {0};
+    if (getaddrinfo(host, "0", &hints, &found) != 0)
+        return all;
+    /* Addresses of other machines are left out first, so that they do not use up the list. */
+    for (const struct addrinfo *ai = found; ai != NULL; ai = ai->ai_next) {
+        struct addresses one = {.count = 1, .sizes = {ai->ai_addrlen}};
+        memcpy(&one.items[0], ai->ai_addr, ai->ai_addrlen);
+        /* Who writes localhost relies on it that no other machine reaches the port. */
+        bool too_wide =
+            all.count > 0 && strcasecmp(host, "localhost") == 0 && !is_loopback(ai->ai_addr);
+        if (!too_wide && can_be_bound(ai))
+            addresses_add(&all, &one, port);
+    }
+    freeaddrinfo(found);
+    return all;
+}
+
+int addresses_listen(const char *host, int32_t port, int backlog, struct listening *out)
+{
+    struct addresses all = look_up(host[0] != '\0' ? host : "::", port);
+    if (host[0] == '\0' && all.count == 0) /* this machine has no IPv6 */
+        all = look_up("0.0.0.0", port);
+    *out = (struct listening){.port = port};
+    for (int i = 0; i < all.count; i++) {
+        char ip[NI_MAXHOST] = "";
+        in_port_t bytes = htons((uint16_t)out->port);
+        memcpy((char *)&all.items[i] + PORT_POSITION, &bytes, sizeof(bytes));
+        const struct sockaddr *address = (const struct sockaddr *)&all.items[i];
+        (void)getnameinfo(address, all.sizes[i], ip, sizeof(ip), NULL, 0, NI_NUMERICHOST);
+        int err = listen_at(address, all.sizes[i], backlog, &out->fds[out->count]);
+        if (err != 0 && i == 0)
+            return err;
+        if (err != 0) {
+            LOG_WARN("cannot listen on one address of a name",
+                     "host=%s address=%s port=%d error=\"%s\" next=\"clients that take this "
+                     "address do not reach this node\"",
+                     host, ip, out->port, strerror(-err));
+            continue;
+        }
+        out->port = bound_port(out->fds[out->count++]);
+        if (host[0] != '\0' && strcasecmp(host, ip) != 0)
+            LOG_INFO("listening", "host=%s address=%s port=%d", host, ip, out->port);
+    }
+    return out->count > 0 ? 0 : -EADDRNOTAVAIL;
+}
+
+void addresses_listen_close(struct listening *l)
+{
+    while (l->count > 0)
+        close(l->fds[--l->count]);
 }
 
 static bool same_host(const struct sockaddr *a, const struct sockaddr *b)

@@ -39,6 +39,16 @@ void addresses_unmap(struct sockaddr_storage *address);
  * looked up, and all its addresses must be this machine's. Other names are not looked up. */
 bool addresses_is_own(const char *host);
 
-/* Opens a listening socket. An empty host means every address of this machine, IPv6 and IPv4.
- * Returns 0 or -errno. */
-int addresses_listen(const char *host, const char *port, int backlog, int *fd) MUST_CHECK;
+/* The sockets of one listener. They all have the same port. */
+struct listening {
+    int fds[ADDRESSES_MAX];
+    int count;
+    int32_t port;
+};
+
+/* Listens on each address of `host` that this machine has, because clients differ in which one they
+ * take: Java prefers IPv4, and glibc IPv6. An empty host means every address of this machine. With
+ * port 0 the system chooses. Returns 0, or -errno if the first address cannot be used. A further
+ * one that cannot be used is logged. */
+int addresses_listen(const char *host, int32_t port, int backlog, struct listening *out) MUST_CHECK;
+void addresses_listen_close(struct listening *l);

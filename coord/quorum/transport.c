@@ -15,16 +15,21 @@
 #define SWEEP_MS    100
 #define COMPLAIN_MS 10000
 
+void transport_accept_set(struct transport *t, bool on)
+{
+    t->accept_paused = !on;
+    FOR_EACH (l, t->listeners, t->sockets.count)
+        CHECK((on ? uv_poll_start(l, UV_READABLE, transport_acceptable) : uv_poll_stop(l)) == 0);
+}
+
 static void on_sweep(uv_timer_t *timer)
 {
     struct transport *t = timer->data;
     int64_t now_ms = clock_monotonic_ms();
     incoming_sweep(t, now_ms);
     outgoing_sweep(t, now_ms);
-    if (t->accept_paused && !t->closing) {
-        t->accept_paused = false;
-        uv_poll_start(&t->listener, UV_READABLE, transport_acceptable);
-    }
+    if (t->accept_paused && !t->closing)
+        transport_accept_set(t, true);
     if (list_is_empty(&t->incoming) && list_is_empty(&t->outgoing))
         uv_timer_stop(timer);
 }
@@ -123,12 +128,9 @@ int transport_open(uv_loop_t *loop, const char *bind_address, int connect_timeou
 {
     *out = NULL;
     struct address a;
-    char port[12];
-    int fd, err = -EADDRNOTAVAIL;
-    if (address_split(bind_address, &a)) {
-        snprintf(port, sizeof(port), "%d", a.port);
-        err = addresses_listen(a.host, port, 128, &fd);
-    }
+    struct listening sockets;
+    int err = address_split(bind_address, &a) ? addresses_listen(a.host, a.port, 128, &sockets)
+                                              : -EADDRNOTAVAIL;
     if (err != 0) {
         LOG_ERROR("cannot listen for the quorum", "address=%s error=\"%s\"", bind_address,
                   strerror(-err));
@@ -138,7 +140,7 @@ int transport_open(uv_loop_t *loop, const char *bind_address, int connect_timeou
     t->loop = loop;
     t->callbacks = *callbacks;
     t->timeout_ms = connect_timeout_ms;
-    t->listen_fd = fd;
+    t->sockets = sockets;
     t->hosts = callbacks->hosts != NULL ? callbacks->hosts : hosts_new();
     hosts_report_to(t->hosts, callbacks->troubles);
     list_init(&t->incoming);
@@ -152,10 +154,13 @@ int transport_open(uv_loop_t *loop, const char *bind_address, int connect_timeou
     CHECK(uv_timer_init(loop, &t->sweeper) == 0);
     CHECK(uv_timer_init(loop, &t->raft_closer) == 0);
     CHECK(uv_timer_init(loop, &t->greeter) == 0);
-    CHECK(uv_poll_init(loop, &t->listener, fd) == 0);
-    t->sweeper.data = t->raft_closer.data = t->greeter.data = t->listener.data = t;
-    t->handles = 4;
-    CHECK(uv_poll_start(&t->listener, UV_READABLE, transport_acceptable) == 0);
+    t->sweeper.data = t->raft_closer.data = t->greeter.data = t;
+    for (int i = 0; i < sockets.count; i++) {
+        CHECK(uv_poll_init(loop, &t->listeners[i], sockets.fds[i]) == 0);
+        t->listeners[i].data = t;
+    }
+    t->handles = 3 + sockets.count;
+    transport_accept_set(t, true);
     *out = t;
     return 0;
 }
@@ -184,7 +189,8 @@ void transport_close(struct transport *t, void (*closed)(void *arg), void *arg)
     incoming_sweep(t, INT64_MAX);
     outgoing_abort(t, true);
     t->closing = true;
-    uv_close((uv_handle_t *)&t->listener, handle_closed);
+    FOR_EACH (l, t->listeners, t->sockets.count)
+        uv_close((uv_handle_t *)l, handle_closed);
     uv_close((uv_handle_t *)&t->sweeper, handle_closed);
     uv_close((uv_handle_t *)&t->greeter, handle_closed);
     uv_close((uv_handle_t *)&t->raft_closer, handle_closed);
@@ -194,7 +200,7 @@ void transport_free(struct transport *t)
 {
     if (t == NULL)
         return;
-    close(t->listen_fd);
+    addresses_listen_close(&t->sockets);
     if (t->callbacks.hosts == NULL)
         hosts_free(t->hosts);
     FOR_EACH (g, t->greeted.items, t->greeted.count)

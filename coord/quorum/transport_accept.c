@@ -329,7 +329,8 @@ void transport_acceptable(uv_poll_t *handle, int status, int events)
     struct transport *t = handle->data;
     thread_assert(&QUORUM);
     for (int i = 0; i < 16; i++) {
-        int fd = accept4(t->listen_fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        int fd = accept4(t->sockets.fds[handle - t->listeners], NULL, NULL,
+                         SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (fd >= 0 && t->incoming_count >= INCOMING_MAX) {
             close(fd);
             continue;
@@ -340,8 +341,7 @@ void transport_acceptable(uv_poll_t *handle, int status, int events)
         }
         if (errno != EAGAIN && errno != EINTR && errno != ECONNABORTED) {
             LOG_WARN("could not accept a quorum connection, pausing", "errno=%d", errno);
-            t->accept_paused = true;
-            uv_poll_stop(&t->listener);
+            transport_accept_set(t, false);
             transport_sweep_start(t);
         }
         return;

@@ -29,8 +29,8 @@ struct transport {
     uv_loop_t *loop;
     struct transport_callbacks callbacks;
     int timeout_ms;
-    int listen_fd;
-    uv_poll_t listener;
+    struct listening sockets;
+    uv_poll_t listeners[ADDRESSES_MAX]; /* one for each socket */
     uv_timer_t sweeper; /* checks deadlines; runs only while there are connections with one */
     bool accept_paused;
     raft_uv_accept_cb accept_cb; /* NULL: Raft does not run */
@@ -51,6 +51,8 @@ struct transport {
     void *closed_arg;
 };
 
+/* Starts or pauses accepting connections. */
+void transport_accept_set(struct transport *t, bool on);
 void transport_sweep_start(struct transport *t);
 void transport_closed_maybe(struct transport *t);
 /* Returns true if a refusal may be logged now. A refused peer connects again and again. */

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "broker/core/requests/server.h"
+#include "coord/quorum/addresses.h"
 #include "proto/base/clock.h"
 #include "proto/base/map.h"
 
@@ -36,7 +37,7 @@ struct http_conn {
 
 struct http {
     struct net net; /* one thread */
-    int fd;
+    struct listening sockets;
     struct tls *tls; /* NULL: plain HTTP */
     size_t body_bytes_max;
     int conns_max;
@@ -44,7 +45,7 @@ struct http {
     void *arg;
     /* for that thread only */
     struct evhttp *server;
-    struct evconnlistener *listener;
+    struct evconnlistener *listeners[ADDRESSES_MAX]; /* one for each socket */
     struct event *sweep, *adopt, *shed;
     struct http_conn *accepted; /* it is not in `conns` yet; NULL: none */
     struct list conns;
@@ -134,12 +135,18 @@ static void adopt(struct http *h)
     bufferevent_decref(stream);
 }
 
+static void accepting_set(struct http *h, bool on)
+{
+    FOR_EACH (l, h->listeners, h->sockets.count)
+        (on ? evconnlistener_enable : evconnlistener_disable)(*l);
+}
+
 static void on_adopt(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd, (void)what;
     struct http *h = arg;
     adopt(h);
-    evconnlistener_enable(h->listener);
+    accepting_set(h, true);
 }
 
 static struct bufferevent *on_accepted(struct event_base *base, void *arg)
@@ -164,7 +171,7 @@ static struct bufferevent *on_accepted(struct event_base *base, void *arg)
     h->accepted = c;
     /* One connection is accepted in each turn of the loop. Otherwise many new connections could
      * push out one whose request is waiting to be read. */
-    evconnlistener_disable(h->listener);
+    accepting_set(h, false);
     event_active(h->adopt, EV_TIMEOUT, 0);
     return c->stream;
 }
@@ -184,7 +191,7 @@ static void on_sweep(evutil_socket_t fd, short what, void *arg)
     LIST_FOR_EACH (c, &h->conns, struct http_conn, link)
         if (c->seat.answer == NULL && now_ms - c->seat.since_ms > IDLE_MS)
             evhttp_connection_free(c->connection);
-    evconnlistener_enable(h->listener);
+    accepting_set(h, true);
 }
 
 static void on_request(struct evhttp_request *req, void *arg)
@@ -212,7 +219,7 @@ int http_new(const struct config *config, const struct listener_address *address
     *out = h;
     int rc = strcasecmp(address->name, "https") == 0 ? tls_new(config, address, &h->tls) : 0;
     if (rc == 0)
-        rc = server_listen(address, &h->fd);
+        rc = server_listen(address, &h->sockets);
     return rc == 0 ? net_start(&h->net, 1) : rc;
 }
 
@@ -234,13 +241,8 @@ static void start_run(void *arg)
     h->sweep = event_new(base, -1, EV_PERSIST, on_sweep, h);
     h->adopt = event_new(base, -1, 0, on_adopt, h);
     h->shed = event_new(base, -1, 0, on_shed, h);
-    h->listener =
-        evconnlistener_new(base, NULL, NULL, LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC,
-                           MAX(h->conns_max, BACKLOG_MIN), h->fd);
-    CHECK(h->server != NULL && h->sweep != NULL && h->adopt != NULL && h->shed != NULL &&
-          h->listener != NULL);
+    CHECK(h->server != NULL && h->sweep != NULL && h->adopt != NULL && h->shed != NULL);
     event_add(h->sweep, &(struct timeval){.tv_sec = SWEEP_S});
-    evconnlistener_set_error_cb(h->listener, on_accept_failed);
     /* A body that is too large is read to its end. Otherwise its sender would not see the 413. */
     evhttp_set_flags(h->server, EVHTTP_SERVER_LINGERING_CLOSE);
     evhttp_set_max_headers_size(h->server, HEADERS_MAX);
@@ -248,7 +250,13 @@ static void start_run(void *arg)
     evhttp_set_allowed_methods(h->server, METHODS);
     evhttp_set_bevcb(h->server, on_accepted, h);
     evhttp_set_gencb(h->server, on_request, h);
-    CHECK(evhttp_bind_listener(h->server, h->listener) != NULL);
+    for (int i = 0; i < h->sockets.count; i++) {
+        h->listeners[i] =
+            evconnlistener_new(base, NULL, NULL, LEV_OPT_CLOSE_ON_FREE | LEV_OPT_CLOSE_ON_EXEC,
+                               MAX(h->conns_max, BACKLOG_MIN), h->sockets.fds[i]);
+        CHECK(h->listeners[i] != NULL && evhttp_bind_listener(h->server, h->listeners[i]) != NULL);
+        evconnlistener_set_error_cb(h->listeners[i], on_accept_failed);
+    }
 }
 
 void http_start(struct http *h, size_t body_bytes_max, http_serve *serve, void *arg)
@@ -263,7 +271,7 @@ static void stop_run(void *arg)
 {
     struct http *h = arg;
     adopt(h);
-    evhttp_free(h->server); /* this frees the listener and the connections, too */
+    evhttp_free(h->server); /* this frees the listeners and the connections, too */
     event_free(h->sweep);
     event_free(h->adopt);
     event_free(h->shed);

@@ -31,14 +31,14 @@
 struct listener {
     struct server *server;
     char name[64];
-    int fd; /* -1: the controller listener, whose port belongs to the quorum */
+    struct listening sockets; /* none for the controller listener: its port is the quorum's */
     int32_t port;
     _Atomic int connections;
     _Atomic int64_t logins[LOGIN_ENDS];
     struct strangers strangers;
-    int64_t wait_logged_ms, room_made_ms; /* accepting thread only */
-    struct event *acceptable;
-    struct tls *tls; /* NULL: a plain listener */
+    int64_t wait_logged_ms, room_made_ms;    /* accepting thread only */
+    struct event *acceptable[ADDRESSES_MAX]; /* one for each socket */
+    struct tls *tls;                         /* NULL: a plain listener */
     struct principal_rules *rules;
     struct sasl *sasl; /* NULL: clients do not log in */
     struct tls *nodes; /* NULL: no node proves here that it is one */
@@ -229,15 +229,16 @@ static void accept_resume(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd, (void)what;
     struct listener *l = arg;
-    if (l->acceptable != NULL) /* NULL: the server has stopped */
-        event_add(l->acceptable, NULL);
+    for (int i = 0; i < l->sockets.count; i++) /* none if the server has stopped */
+        event_add(l->acceptable[i], NULL);
 }
 
 static void accept_pause(struct listener *l, int64_t ms)
 {
-    event_del(l->acceptable);
+    for (int i = 0; i < l->sockets.count; i++)
+        event_del(l->acceptable[i]);
     struct timeval pause = {.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000};
-    event_base_once(event_get_base(l->acceptable), -1, EV_TIMEOUT, accept_resume, l, &pause);
+    event_base_once(event_get_base(l->acceptable[0]), -1, EV_TIMEOUT, accept_resume, l, &pause);
 }
 
 /* Returns how long to wait before the next connection is accepted, 0: no wait. */
@@ -315,20 +316,9 @@ static void on_acceptable(evutil_socket_t fd, short what, void *arg)
     }
 }
 
-static int32_t bound_port(int fd)
+int server_listen(const struct listener_address *a, struct listening *sockets)
 {
-    struct sockaddr_storage ss;
-    socklen_t size = sizeof(ss);
-    CHECK(getsockname(fd, (struct sockaddr *)&ss, &size) == 0);
-    return ntohs(ss.ss_family == AF_INET ? ((struct sockaddr_in *)&ss)->sin_port
-                                         : ((struct sockaddr_in6 *)&ss)->sin6_port);
-}
-
-int server_listen(const struct listener_address *a, int *fd)
-{
-    char port[16];
-    snprintf(port, sizeof(port), "%d", a->port);
-    int rc = addresses_listen(a->host, port, 1024, fd);
+    int rc = addresses_listen(a->host, a->port, 1024, sockets);
     if (rc < 0)
         LOG_ERROR("cannot listen, not starting",
                   "listener=%s host=%s port=%d error=\"%s\" way_out=\"stop what uses the port or "
@@ -355,7 +345,7 @@ static int access_open(const struct config *c, const struct listener_address *a,
 
 static int listener_open(struct server *s, struct listener *l, const struct listener_address *a)
 {
-    *l = (struct listener){.server = s, .fd = -1, .wait_logged_ms = -WAIT_LOG_MS};
+    *l = (struct listener){.server = s, .wait_logged_ms = -WAIT_LOG_MS};
     snprintf(l->name, sizeof(l->name), "%s", a->name);
     const struct config *config = s->conns.parts.config;
     l->strangers.count_max = (int)config_number(config, CONFIG_CONNECTIONS_BEFORE_LOGIN);
@@ -366,9 +356,8 @@ static int listener_open(struct server *s, struct listener *l, const struct list
     if (secure && config->controller.security_protocol == SECURITY_SSL &&
         tls_new_for_nodes(config, false, true, &l->nodes) < 0)
         return -EINVAL;
-    int rc = server_listen(a, &l->fd);
-    if (rc == 0)
-        l->port = bound_port(l->fd);
+    int rc = server_listen(a, &l->sockets);
+    l->port = l->sockets.port;
     return rc;
 }
 
@@ -418,9 +407,11 @@ static void part_start(void *arg)
     idle_timer_start(s, part->index);
     for (int i = 0; is_accepting(part) && i < s->count; i++) {
         struct listener *l = &s->listeners[i];
-        l->acceptable = event_new(s->conns.parts.net->threads[part->index].base, l->fd,
-                                  EV_READ | EV_PERSIST, on_acceptable, l);
-        CHECK(l->acceptable != NULL && event_add(l->acceptable, NULL) == 0);
+        for (int k = 0; k < l->sockets.count; k++) {
+            l->acceptable[k] = event_new(s->conns.parts.net->threads[part->index].base,
+                                         l->sockets.fds[k], EV_READ | EV_PERSIST, on_acceptable, l);
+            CHECK(l->acceptable[k] != NULL && event_add(l->acceptable[k], NULL) == 0);
+        }
     }
 }
 
@@ -431,10 +422,10 @@ static void part_stop(void *arg)
     struct server *s = part->server;
     struct net_thread *t = &s->conns.parts.net->threads[part->index];
     for (int i = 0; is_accepting(part) && i < s->count; i++) {
-        if (s->listeners[i].acceptable != NULL)
-            event_free(s->listeners[i].acceptable);
-        s->listeners[i].acceptable = NULL;
-        close(s->listeners[i].fd);
+        struct listener *l = &s->listeners[i];
+        for (int k = 0; k < l->sockets.count && l->acceptable[k] != NULL; k++)
+            event_free(l->acceptable[k]);
+        addresses_listen_close(&l->sockets);
     }
     if (s->idle_timers[part->index] != NULL)
         event_free(s->idle_timers[part->index]);
@@ -481,7 +472,7 @@ int server_bind(const struct config *config, struct socket_buffers buffers, stru
     mutex_init(&s->conns.sockets_lock);
     list_init(&s->conns.sockets);
     s->conns.parts.config = config;
-    s->http = (struct listener){.server = s, .name = "HTTP", .fd = -1};
+    s->http = (struct listener){.server = s, .name = "HTTP"};
     s->conns.address_limits = address_limits_new();
     s->conns.login_failures = login_failures_new();
     *out = s;
@@ -489,14 +480,15 @@ int server_bind(const struct config *config, struct socket_buffers buffers, stru
         int rc = listener_open(s, &s->listeners[i], &config->listeners[i]);
         if (rc < 0)
             return rc;
-        socket_buffers_set(s->listeners[i].fd, buffers);
+        FOR_EACH (fd, s->listeners[i].sockets.fds, s->listeners[i].sockets.count)
+            socket_buffers_set(*fd, buffers);
         s->count++;
     }
     FOR_EACH (l, s->listeners, s->count)
         FOR_EACH (other, s->listeners, s->count)
             sasl_add_sibling(l->sasl, other->sasl);
     struct listener *controller = controller_listener(s);
-    *controller = (struct listener){.server = s, .fd = -1, .port = config->controller.port};
+    *controller = (struct listener){.server = s, .port = config->controller.port};
     snprintf(controller->name, sizeof(controller->name), "%s", config->controller.name);
     return config->controller.port != 0 ? access_open(config, &config->controller, controller) : 0;
 }

@@ -8,6 +8,7 @@
 #include "broker/core/requests/conn.h"
 
 struct listener;
+struct listening;
 struct principal_rules;
 struct sasl;
 struct server;
@@ -20,8 +21,8 @@ int server_bind(const struct config *config, struct socket_buffers buffers,
 /* All parts have started. From now on brokers are accepted that connect to the CONTROLLER
  * listener. */
 void server_begin(struct server *s, const struct server_parts *parts);
-/* Opens one listening socket. Returns 0, or -errno after logging the reason. */
-int server_listen(const struct listener_address *a, int *fd) MUST_CHECK;
+/* Opens the sockets of one listener. Returns 0, or -errno after logging the reason. */
+int server_listen(const struct listener_address *a, struct listening *sockets) MUST_CHECK;
 /* Starts to accept clients. Call it once the node can serve their requests. */
 void server_accept(struct server *s);
 /* Applies a new num.network.threads. Existing connections are spread over the new number of

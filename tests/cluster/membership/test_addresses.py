@@ -21,6 +21,7 @@ from commands import BINARY, await_voters
 from millrace_cluster import SCRIPT, Cluster, until
 from raw import api
 from raw.records import batch
+from raw.wire import Connection
 
 TESTS = pathlib.Path(__file__).resolve().parents[2]
 SILENT = "fd77::99"  # IPv6 addresses are tried first
@@ -39,6 +40,10 @@ def inside(case):
 
 def test_quorum_finds_the_address_of_a_name_that_answers():
     inside("name_with_a_refusing_address")
+
+
+def test_every_listener_takes_each_address_of_its_name_that_is_here():
+    inside("listeners_of_a_name")
 
 
 def test_quorum_goes_past_an_address_that_is_silent():
@@ -226,6 +231,41 @@ def dev(folder, *words, **environment):
         finally:
             node.terminate()
     assert node.returncode == 0
+
+
+def listeners_of_a_name(folder):
+    def reached(port):
+        return {ip for ip in ("127.0.0.1", "::1", "10.77.0.1") if connects(ip, port)}
+
+    def connects(ip, port):
+        with contextlib.suppress(ConnectionRefusedError), socket.create_connection((ip, port)):
+            return True
+
+    def serving(name, port=9092):
+        return dev(folder, KAFKA_LISTENERS=f"PLAINTEXT://{name}:{port},CONTROLLER://{name}:9093",
+                   KAFKA_CONTROLLER_QUORUM_VOTERS=f"1@{name}:9093",
+                   KAFKA_HTTP_LISTENER=f"http://{name}:9644",
+                   KAFKA_METRICS_LISTENER=f"http://{name}:9645",
+                   KAFKA_SCHEMA_REGISTRY_LISTENER=f"http://{name}:8081")
+
+    silent_address()
+    hosts(f"{SILENT} many\n" + "".join(f"{ip} localhost many\n" for ip in (
+        "127.0.0.1", "::1", "127.0.0.1", "10.77.0.1")))
+    for name, wanted in (("localhost", {"127.0.0.1", "::1"}),
+                         ("many", {"127.0.0.1", "::1", "10.77.0.1"})):
+        with serving(name) as log:
+            for port in 9092, 9093, 9644, 9645, 8081:
+                assert reached(port) == wanted, (name, port)
+                assert all(f"address={ip} port={port}" in log for ip in wanted)
+            assert "one address" not in log
+            for ip, host in ("127.0.0.1", "127.0.0.1"), ("::1", "[::1]"):
+                with Connection(f"{ip}:9092", source=ip) as conn:
+                    assert api.metadata(conn, [], 9).brokers
+                assert "<title>" in page(f"http://{host}:9644/")
+    with serving("localhost", 0) as log:
+        assert reached(int(re.search(r"started .* port=(\d+)", log)[1])) == {"127.0.0.1", "::1"}
+    with socket.create_server(("127.0.0.1", 9092)), serving("localhost") as log:
+        assert "one address of a name host=localhost address=127.0.0.1 port=9092" in log
 
 
 def dev_and_its_console(folder):

@@ -101,14 +101,13 @@ static int reach(const char *host, int port)
 static void a_listener_without_a_host_is_reached_over_both_kinds(void **unused)
 {
     (void)unused;
-    int fd, own;
-    assert_int_equal(addresses_listen("", "0", 8, &fd), 0);
-    assert_int_equal(reach("127.0.0.1", port_of(fd)), 0);
-    if (addresses_listen("::1", "0", 8, &own) == 0) { /* else this machine has no IPv6 */
-        assert_int_equal(reach("::1", port_of(fd)), 0);
-        close(own);
-    }
-    close(fd);
+    struct listening all, own;
+    assert_int_equal(addresses_listen("", 0, 8, &all), 0);
+    assert_int_equal(reach("127.0.0.1", port_of(all.fds[0])), 0);
+    if (addresses_listen("::1", 0, 8, &own) == 0) /* else this machine has no IPv6 */
+        assert_int_equal(reach("::1", port_of(all.fds[0])), 0);
+    addresses_listen_close(&own);
+    addresses_listen_close(&all);
 }
 
 static void only_this_machine_is_its_own(void **unused)
