@@ -54,6 +54,13 @@ int codec_decompress(int codec, struct slice in, struct buffer *out, size_t limi
     return err;
 }
 
+bool codec_java_reads(int codec, struct slice in)
+{
+    if (codec == CODEC_SNAPPY)
+        return snappy_java_reads(in);
+    return codec != CODEC_LZ4 || lz4_java_reads(in);
+}
+
 int codec_compress(int codec, int level, struct slice in, struct buffer *out)
 {
     switch (codec) {

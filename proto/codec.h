@@ -34,6 +34,11 @@ const char *codec_name(int codec);
  *   -ENOTSUP   there is no such codec */
 int codec_decompress(int codec, struct slice in, struct buffer *out, size_t limit_bytes) MUST_CHECK;
 
+/* Whether Apache Kafka's Java client can read a stream that codec_decompress() has accepted. One
+ * batch that it cannot read stops every Java consumer, so producers are held to this. Logs may have
+ * such batches, and those stay readable. */
+bool codec_java_reads(int codec, struct slice in);
+
 /* Compresses `in` and appends it to `out`. `level` is on the codec's own scale, and limited to it,
  * or CODEC_LEVEL_DEFAULT. 0, -ENOTSUP if there is no such codec, or -ENOMEM. */
 int codec_compress(int codec, int level, struct slice in, struct buffer *out) MUST_CHECK;
@@ -43,8 +48,10 @@ int codec_compress(int codec, int level, struct slice in, struct buffer *out) MU
 int gzip_decompress(struct slice in, struct buffer *out, size_t limit_bytes) MUST_CHECK;
 int gzip_compress(int level, struct slice in, struct buffer *out) MUST_CHECK;
 int snappy_decompress(struct slice in, struct buffer *out, size_t limit_bytes) MUST_CHECK;
+bool snappy_java_reads(struct slice in);
 int snappy_compress_xerial(struct slice in, struct buffer *out) MUST_CHECK;
 int lz4_decompress(struct slice in, struct buffer *out, size_t limit_bytes) MUST_CHECK;
+bool lz4_java_reads(struct slice in);
 int lz4_compress(int level, struct slice in, struct buffer *out) MUST_CHECK;
 int zstd_decompress(struct slice in, struct buffer *out, size_t limit_bytes) MUST_CHECK;
 int zstd_compress(int level, struct slice in, struct buffer *out) MUST_CHECK;

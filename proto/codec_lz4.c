@@ -2,14 +2,20 @@
  * LZ4 frames. Kafka's Java client refuses frames whose blocks depend on each other. So such frames
  * are neither written nor accepted here: one such batch would stop every Java consumer.
  */
+#include <endian.h>
 #include <errno.h>
 #include <lz4frame.h>
 
 #include "proto/codec.h"
 
-#define FLG_POSITION    4u
-#define FLG_INDEPENDENT 0x20u
-#define LEVEL_MAX       12
+#define FLG_POSITION       4u
+#define FLG_INDEPENDENT    0x20u
+#define FLG_BLOCK_CHECKSUM 0x10u
+#define FLG_CONTENT_SIZE   0x08u
+#define FLG_DICTIONARY     0x01u
+#define HEADER_SIZE        7u          /* without the content size */
+#define BLOCK_SIZE_MASK    0x7fffffffu /* the highest bit says that a block is not compressed */
+#define LEVEL_MAX          12
 
 static int decompress_frame(LZ4F_dctx *ctx, struct slice in, struct buffer *out, size_t limit_bytes)
 {
@@ -43,6 +49,28 @@ int lz4_decompress(struct slice in, struct buffer *out, size_t limit_bytes)
     int err = decompress_frame(ctx, in, out, limit_bytes);
     LZ4F_freeDecompressionContext(ctx);
     return err;
+}
+
+/* Java knows no dictionary id. It fails at an empty compressed block, which has one byte. It takes
+ * an empty uncompressed one for the frame's end, which does no harm behind the last data. */
+bool lz4_java_reads(struct slice in)
+{
+    if (in.size < HEADER_SIZE || (in.data[FLG_POSITION] & FLG_DICTIONARY))
+        return false;
+    size_t at = HEADER_SIZE + (in.data[FLG_POSITION] & FLG_CONTENT_SIZE ? 8 : 0);
+    size_t checksum_size = in.data[FLG_POSITION] & FLG_BLOCK_CHECKSUM ? 4 : 0;
+    for (bool ended = false; at + 4 <= in.size;) {
+        uint32_t word;
+        memcpy(&word, in.data + at, sizeof(word));
+        size_t size = le32toh(word) & BLOCK_SIZE_MASK;
+        if (word == 0)
+            break;
+        if (le32toh(word) == 1 || (ended && size > 0))
+            return false;
+        ended = size == 0;
+        at += 4 + size + checksum_size;
+    }
+    return true;
 }
 
 int lz4_compress(int level, struct slice in, struct buffer *out)

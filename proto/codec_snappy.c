@@ -73,6 +73,20 @@ int snappy_decompress(struct slice in, struct buffer *out, size_t limit_bytes)
     return decompress_block(in, out, limit_bytes);
 }
 
+/* Java checks the version of each stream but the first. */
+bool snappy_java_reads(struct slice in)
+{
+    if (!starts_xerial(in))
+        return true;
+    for (size_t at = XERIAL_HEADER_SIZE; at + 4 <= in.size;) {
+        bool is_header = starts_xerial(slice_of(in.data + at, in.size - at));
+        if (is_header && (int32_t)get_u32(in.data + at + XERIAL_MAGIC_SIZE) < 1)
+            return false;
+        at += is_header ? XERIAL_HEADER_SIZE : 4 + (size_t)get_u32(in.data + at);
+    }
+    return true;
+}
+
 int snappy_compress_xerial(struct slice in, struct buffer *out)
 {
     static const uint8_t versions[8] = {0, 0, 0, 1, 0, 0, 0, 1};

@@ -302,6 +302,10 @@ enum error_code validate_produce(struct slice records, const struct validate_rul
         batch_body(out->batch, &out->header, rules->decompressed_batch_bytes_max, scratch, &body);
     if (body_err != 0)
         return refuse_body(body_err, out);
+    if (!codec_java_reads(batch_codec(&out->header), slice_of(out->batch.data + BATCH_HEADER_SIZE,
+                                                              out->batch.size - BATCH_HEADER_SIZE)))
+        return refuse(out, ERR_INVALID_RECORD,
+                      SLICE("the records are compressed in a way that Java clients cannot read"));
     err = check_records(body, rules, now_ms, arena, out);
     if (err == ERR_NONE)
         decide(rules, now_ms, out);

@@ -47,15 +47,17 @@ def now_ms():
 
 
 def batch(values, *, timestamps=None, keys=None, headers=(), base_offset=0, magic=2, codec=0,
-          attributes=0, producer=(-1, -1, -1), last_offset_delta=None, count=None, bad_crc=False):
-    """Builds one batch of `values`. Codec 1 compresses with gzip; others only set the attribute."""
+          attributes=0, producer=(-1, -1, -1), last_offset_delta=None, count=None, bad_crc=False,
+          compress=None):
+    """Builds one batch of `values`. Without a function in `compress`, codec 1 compresses with gzip,
+    and others only set the attribute."""
     timestamps = timestamps or [now_ms()] * len(values)
     keys = keys or [None] * len(values)
     first = timestamps[0] if timestamps else 0
     body = b"".join(record(i, t - first, k, v, headers)
                     for i, (t, k, v) in enumerate(zip(timestamps, keys, values)))
-    if codec == 1:
-        body = gzip.compress(body)
+    if compress or codec == 1:
+        body = (compress or gzip.compress)(body)
     delta = len(values) - 1 if last_offset_delta is None else last_offset_delta
     tail = struct.pack(">hiqqqhii", attributes | codec, delta, first, max(timestamps, default=0),
                        *producer, len(values) if count is None else count) + body

@@ -14,6 +14,9 @@ INTENDED = [
     r"^fetch step 8: .*in Kafka -1",
     r"^fetch step 8: .*records: .*in Kafka ''",
     r"^produce step 19: .*error_code: 87, in Kafka -1",
+    # These are not valid gzip. Java's reader overlooks that, but zlib, which librdkafka and many
+    # other clients use, refuses the first, and readers differ on the second.
+    r"^codec_headers .*codec 1, (reserved flag|bytes behind): 'refused', in Kafka 'taken'",
     # Millrace always sends the log start offset with an invalid batch's error; Kafka only
     # sometimes.
     r"^produce step .*log_start_offset: 0, in Kafka -1",

@@ -3,6 +3,7 @@ import inspect
 import itertools
 
 import cases_admin
+import cases_codecs
 import cases_consumer_groups
 import cases_groups
 import cases_off
@@ -19,7 +20,7 @@ from intended import intended
 from messages import APIS
 from recorded import plain
 
-MODULES = (cases_admin, cases_consumer_groups, cases_groups, cases_off, cases_records,
+MODULES = (cases_admin, cases_codecs, cases_consumer_groups, cases_groups, cases_off, cases_records,
            cases_settings, cases_share_groups, cases_steps, cases_streams_groups, cases_topics,
            cases_txns, cases_wrong)
 CASES = [case for module in MODULES

@@ -223,6 +223,20 @@ static void lz4_blocks_that_depend_on_each_other_are_refused(void **state)
     buffer_deinit(&out);
 }
 
+/* Logs may have such a frame, though producers cannot add one. */
+static void an_lz4_frame_that_java_cannot_read_is_still_decompressed(void **state)
+{
+    (void)state;
+    struct buffer out = {0};
+    struct slice in = SLICE("\x04\x22\x4d\x18\x60\x40\x82"
+                            "\x00\x00\x00\x80\x01\x00\x00\x80x\x00\x00\x00\x00");
+    assert_int_equal(codec_decompress(CODEC_LZ4, in, &out, MB), 0);
+    assert_int_equal(out.size, 1);
+    assert_false(codec_java_reads(CODEC_LZ4, in));
+    assert_true(codec_java_reads(CODEC_LZ4, foreign[2].bytes));
+    buffer_deinit(&out);
+}
+
 static void streams_in_a_row_are_one_stream(void **state)
 {
     (void)state;
@@ -262,6 +276,7 @@ int main(void)
         cmocka_unit_test(a_snappy_block_that_lies_about_its_size_allocates_nothing),
         cmocka_unit_test(a_zstd_window_past_the_bound_is_refused),
         cmocka_unit_test(lz4_blocks_that_depend_on_each_other_are_refused),
+        cmocka_unit_test(an_lz4_frame_that_java_cannot_read_is_still_decompressed),
         cmocka_unit_test(streams_in_a_row_are_one_stream),
         cmocka_unit_test(names_are_those_of_compression_type),
     };
