@@ -564,7 +564,8 @@ def python(tree):
 @check
 def python_types(tree):
     """Python outside of tests/ has type annotations, and passes mypy."""
-    sources = [f for f in tree.python_files() if not f.startswith("tests/")]
+    # The examples need their libraries for that, so tests/examples/lint runs their mypy.
+    sources = [f for f in tree.python_files() if not f.startswith(("tests/", "examples/"))]
     yield from run_tool(tree, "mypy", ["--disallow-untyped-defs", "--scripts-are-modules",
                                        f"--cache-dir={os.devnull}"],
                         sources, r"(.+?):(\d+): error: (.*)")
