@@ -25,6 +25,8 @@ from raw.wire import Connection
 
 TESTS = pathlib.Path(__file__).resolve().parents[2]
 SILENT = "fd77::99"  # IPv6 addresses are tried first
+UNIT = TESTS.parent / "deploy/millrace.service"
+AS_SERVICE = [TESTS / "lib/as_service", UNIT]
 
 
 def inside(case):
@@ -44,6 +46,15 @@ def test_quorum_finds_the_address_of_a_name_that_answers():
 
 def test_every_listener_takes_each_address_of_its_name_that_is_here():
     inside("listeners_of_a_name")
+
+
+def test_node_serves_under_the_limits_of_its_systemd_unit():
+    probe = subprocess.run([*AS_SERVICE, "true"], stdout=subprocess.PIPE, text=True, check=False)
+    if probe.returncode == 77:
+        pytest.skip(probe.stdout.strip())
+    if re.search(rb"lib[at]san\.so", pathlib.Path(BINARY).read_bytes()):
+        pytest.skip("sanitizers need system calls that the unit forbids")
+    inside("service_whose_address_comes_late")
 
 
 def test_quorum_goes_past_an_address_that_is_silent():
@@ -266,6 +277,33 @@ def listeners_of_a_name(folder):
         assert reached(int(re.search(r"started .* port=(\d+)", log)[1])) == {"127.0.0.1", "::1"}
     with socket.create_server(("127.0.0.1", 9092)), serving("localhost") as log:
         assert "one address of a name host=localhost address=127.0.0.1 port=9092" in log
+
+
+def service_whose_address_comes_late(folder):
+    """The node is its own only bootstrap server, so it has to list the machine's addresses."""
+    file, log = folder / "server.properties", folder / "node-1/log"
+    file.write_text(f"node.id=1\nlog.dirs={folder}/data\nhttp.listener=http://127.0.0.1:9644\n"
+                    "listeners=PLAINTEXT://10.77.0.1:9092,CONTROLLER://10.77.0.1:10092\n"
+                    "controller.quorum.bootstrap.servers=10.77.0.1:10092\n")
+    start = [*AS_SERVICE, BINARY, "server", file]
+    early = subprocess.run(start, capture_output=True, text=True, check=False)
+    assert early.returncode == 1 and "cannot listen" in early.stderr, early.stderr
+    # That takes a moment, so by default systemd would give up after five seconds.
+    assert re.search(r"^\[Unit]\n[^[]*^StartLimitIntervalSec=0$", UNIT.read_text(), re.M)
+    silent_address()
+    log.parent.mkdir()
+    with open(log, "w", encoding="utf-8") as out, subprocess.Popen(start, stderr=out) as node:
+        try:
+            until(lambda: " started " in log.read_text(), what="the start")
+            with Connection("10.77.0.1:9092") as conn:
+                assert api.create_topics(conn, [api.topic_spec("t", 1, 1)])["t"].error == 0
+                until(lambda: api.produce(conn, "t", batch([b"x"])).error == 0, what="its leader")
+                assert api.fetch(conn, [("t", 0, 0)], 11).partitions[0].error == 0
+            assert "<title>" in page("http://127.0.0.1:9644/")
+        finally:
+            node.terminate()
+    assert node.returncode == 0
+    assert not re.search("ERROR|not permitted|not supported", log.read_text())
 
 
 def dev_and_its_console(folder):
