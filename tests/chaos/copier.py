@@ -5,10 +5,8 @@ in the middle of a transaction and then try to commit it.
 librdkafka may hang in send_offsets_to_transaction() after the group coordinator has gone away. A
 copier that is stuck for long is replaced by one with the same transactional id.
 
-librdkafka also takes UNSTABLE_OFFSET_COMMIT for "no offset" if its assignment changes while it
-asks, and then follows auto.offset.reset. So the group begins with offsets, and a reset is an error.
-After that one a copier subscribes again. Any other reset is a finding, and so is an offset that
-the broker itself no longer shows (Watch)."""
+The group begins with offsets. So every reset is a finding, and so is an offset that the broker
+itself no longer shows (Watch)."""
 import collections
 import contextlib
 import random
@@ -83,11 +81,10 @@ class Copier(threading.Thread):
     def _note_error(self, error):
         self.told[str(error)] += 1
         reset = error.code() == KafkaError._AUTO_OFFSET_RESET
-        if reset and "no previously committed offset" not in error.str():
+        if reset:
             self.copy.wrong.append(f"{self.id} lost its position: {error}")
         if reset or stands_still(error):
             self._step(f"subscribes again after {error.name()}")
-            self.copy.resets += reset
             self.consumer.unsubscribe()
             self._subscribe()
 
@@ -204,7 +201,7 @@ class Copy(threading.Thread):
         self.common = {"bootstrap.servers": bootstrap, "log_level": 0, "socket.timeout.ms": 3000,
                        "reconnect.backoff.ms": 20, "reconnect.backoff.max.ms": 200,
                        "topic.metadata.refresh.interval.ms": 1000}
-        self.committed = self.aborted = self.fenced = self.stuck = self.resets = 0
+        self.committed = self.aborted = self.fenced = self.stuck = 0
         self.wrong, self.failures, self.steps = [], [], []
         self.stopping = threading.Event()
         self._commit_beginning()

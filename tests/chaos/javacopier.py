@@ -12,7 +12,7 @@ END_S = 60
 
 
 class JavaCopy:
-    stuck = resets = 0
+    stuck = 0
     members = steps = ()
 
     def __init__(self, bootstrap, source, target, seed, modern=False):

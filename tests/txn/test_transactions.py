@@ -1,4 +1,6 @@
 """The guarantees of transactions, tested with clients and with raw requests."""
+import contextlib
+import logging
 import time
 
 import pytest
@@ -32,6 +34,27 @@ def test_committed_records_are_read_and_aborted_ones_are_not(cluster, topic, nam
     assert txn.read_all(cluster, topic) == expected
     every = txn.read_all(cluster, topic, isolation="read_uncommitted")
     assert [len(every[p]) for p in (0, 1)] == [18, 18]
+
+
+def test_librdkafka_waits_for_a_held_offset_while_its_assignment_changes(cluster, topic, name,
+                                                                         caplog):
+    def polls_until(words):
+        until(lambda: consumer.poll(0.05) or words in caplog.text, what=words)
+
+    caplog.set_level(logging.DEBUG, "consumer")
+    with cluster.connect(cluster.leader(topic)) as conn:
+        assert api.produce(conn, topic, records.batch([b"x"] * 10)).error == txn.NONE
+    consumer = Consumer({"bootstrap.servers": cluster.bootstrap(), "group.id": name,
+                         "auto.offset.reset": "earliest", "enable.auto.commit": False,
+                         "debug": "cgrp,topic"}, logger=logging.getLogger("consumer"))
+    with txn.Raw(cluster, name) as holder, contextlib.closing(consumer):
+        assert holder.add_group(name) == holder.commit_offset(name, topic, 7) == txn.NONE
+        consumer.incremental_assign([TopicPartition(topic, 0)])
+        polls_until("1 unstable partition")
+        consumer.incremental_assign([TopicPartition(topic, 1)])
+        polls_until("on-going transaction is blocking")
+        assert holder.end(True) == txn.NONE
+        assert until(lambda: consumer.poll(0.05), what="a record").offset() == 7
 
 
 def test_c40_aborted_list_is_sorted_and_covers_batches_before_the_fetch(cluster, topic, name):

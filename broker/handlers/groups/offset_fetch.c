@@ -25,6 +25,8 @@
 #define VERSION_GROUPS      8
 #define VERSION_TOPIC_ID    10
 
+#define LIBRDKAFKA_OFFSET_STORED (-1000)
+
 static struct offset_fetch_group_partition none(int32_t index, enum error_code err)
 {
     return (struct offset_fetch_group_partition){.partition_index = index,
@@ -159,17 +161,34 @@ static enum error_code fetch_all(struct request *req, struct slice group,
     return ERR_NONE;
 }
 
+/*
+ * If librdkafka's assignment changes while it asks, it overlooks UNSTABLE_OFFSET_COMMIT and goes on
+ * with the offset in the answer. With Kafka's -1 it follows auto.offset.reset, and skips or repeats
+ * records. With its own OFFSET_STORED it asks again. Its bindings name it in their software's name
+ * or version, except Confluent's, which all use it.
+ */
+static int64_t unstable_offset(const struct conn *c)
+{
+    bool is_librdkafka = strstr(c->software_name, "rdkafka") != NULL ||
+                         strstr(c->software_version, "rdkafka") != NULL ||
+                         strstr(c->software_name, "confluent-kafka-") == c->software_name;
+    return is_librdkafka ? LIBRDKAFKA_OFFSET_STORED : -1;
+}
+
 /* KIP-447: a client that asks for stable offsets gets an error for an offset that an open
  * transaction may replace. */
-static void hide_unstable(struct offset_fetch_group_result *o, const struct rows *pending)
+static void hide_unstable(const struct request *req, struct offset_fetch_group_result *o,
+                          const struct rows *pending)
 {
     rows_sort(pending);
     for (int i = 0; pending->count > 0 && i < o->topics_count; i++)
         for (int k = 0; k < o->topics[i].partitions_count; k++) {
             int32_t index = o->topics[i].partitions[k].partition_index;
             bool shown = o->topics[i].partitions[k].error_code == ERR_NONE;
-            if (shown && rows_find(pending, o->topics[i].name, index) != NULL)
-                o->topics[i].partitions[k] = none(index, ERR_UNSTABLE_OFFSET_COMMIT);
+            if (!shown || rows_find(pending, o->topics[i].name, index) == NULL)
+                continue;
+            o->topics[i].partitions[k] = none(index, ERR_UNSTABLE_OFFSET_COMMIT);
+            o->topics[i].partitions[k].committed_offset = unstable_offset(req->conn);
         }
 }
 
@@ -259,7 +278,7 @@ static void fetch_group(struct request *req, const struct offset_fetch_group *in
         return;
     o->error_code =
         (int16_t)(in->topics_count < 0 ? fetch_all(req, in->group_id, o) : fetch_named(req, in, o));
-    hide_unstable(o, &pending);
+    hide_unstable(req, o, &pending);
 }
 
 /* --- Up to version 7: the same with other structs --- */
