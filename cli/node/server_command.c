@@ -6,15 +6,16 @@
 #include <unistd.h>
 
 #include "broker/core/access/oauth/token_source.h"
+#include "broker/core/config/config_access.h"
 #include "broker/core/config/machine.h"
 #include "broker/core/config/node_settings.h"
 #include "broker/core/requests/descriptors.h"
-#include "broker/handlers/records/read_replica.h"
 #include "broker/node.h"
 #include "broker/service.h"
 #include "cli/commands.h"
 #include "cli/help.h"
 #include "cli/node/folder_owner.h"
+#include "cli/node/node_check.h"
 #include "cli/node/node_file.h"
 #include "coord/quorum/addresses.h"
 #include "proto/base/clock.h"
@@ -97,11 +98,12 @@ static int run(struct node *n, const char *announce)
     signal(SIGPIPE, SIG_IGN);
     descriptors_raise();
     log_format_set(&n->config);
-    if (config_check(&n->config) < 0 || read_replica_check(&n->config) < 0)
+    if (node_check(&n->config) < 0)
         return EXIT_FAILURE;
     log_level_set(&n->config);
     defaults_fit(&n->config);
     descriptors_tell(&n->config);
+    config_tell_chosen_listener(&n->config);
     folder_owner_warn(&n->config);
     n->version = VERSION_TEXT;
     if (node_start(n) < 0)
@@ -223,8 +225,15 @@ int run_config(struct cluster *c, const struct args *a)
 {
     (void)c;
     config_init(&node.config);
-    if (node_file_gather(&node.config, a) < 0 || config_apply(&node.config) < 0)
+    if (node_file_gather(&node.config, a) < 0)
         return EXIT_FAILURE;
+    /* Without a file there is no node to judge, and people ask for the defaults. */
+    bool judges = a->words.count > 0;
+    if ((judges ? node_check(&node.config) : config_apply(&node.config)) < 0 ||
+        (judges && node_check_parts(&node.config) < 0))
+        return EXIT_FAILURE;
+    if (judges)
+        config_tell_chosen_listener(&node.config);
     libcurl_check(&node.config);
     return config_print(&node.config);
 }

@@ -133,6 +133,8 @@ def test_the_broker_understands_the_settings(tmp_path):
     file = tmp_path / "server.properties"
     file.write_text(re.sub(r"/etc/millrace/\w+", f"{tmp_path}/node-1", text) + f"""
         listeners=INSIDE://:9092,OUTSIDE://:9094,CONTROLLER://:10092
+        node.id=1
+        controller.quorum.voters=1@localhost:10092
         ssl.keystore.location={tmp_path}/node-1/node.pem""")
     done = attempt(os.environ["MILLRACE"], "config", file, env={"NAMESPACE": "kafka"})
     assert (done.returncode, done.stderr) == (0, "")

@@ -7,5 +7,7 @@
 int config_check_access(const struct config *c) MUST_CHECK;
 /* Logs one warning if other machines can use a listener without saying who they are. */
 void config_warn_if_open(const struct config *c);
+/* Logs the quorum's listener if config_check() has chosen it, because `listeners` names none. */
+void config_tell_chosen_listener(const struct config *c);
 /* Returns true if only this machine reaches a listener on this host. */
 bool config_is_loopback(const char *host);

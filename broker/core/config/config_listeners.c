@@ -15,6 +15,8 @@
 #include "proto/text/address.h"
 #include "proto/text/names.h"
 
+#define QUORUM_PORT_ABOVE 1000 /* as 10092 is above 9092 */
+
 static const char *const PROTOCOLS[] = {
     [SECURITY_PLAINTEXT] = "PLAINTEXT",
     [SECURITY_SSL] = "SSL",
@@ -139,6 +141,52 @@ static const struct listener_address *listener_find(const struct config *c, cons
     return NULL;
 }
 
+/* Kafka looks for the listener that is called like the protocol. */
+static const struct listener_address *speaks(const struct config *c, const char *protocol)
+{
+    const struct listener_address *found = listener_find(c, protocol);
+    int wanted = protocol_parse(slice_from_text(protocol));
+    for (int i = 0; found == NULL && i < c->listeners_count; i++)
+        if (c->listeners[i].security_protocol == wanted)
+            found = &c->listeners[i];
+    return found != NULL && found->security_protocol == wanted ? found : NULL;
+}
+
+static bool is_port_taken(const struct config *c, int32_t port)
+{
+    FOR_EACH (l, c->listeners, c->listeners_count)
+        if (l->port == port)
+            return true;
+    return false;
+}
+
+/*
+ * Kafka forbids a controller listener on a node that is only a broker. Here such a node needs one,
+ * because the quorum's leader connects to it. It lies beside the listener that brokers use among
+ * themselves, so it is reached from the same network, and several brokers fit on one machine.
+ */
+static int controller_choose(struct config *c)
+{
+    const char *inter = config_text(c, CONFIG_INTER_BROKER_LISTENER);
+    const char *protocol = config_text(c, CONFIG_INTER_BROKER_PROTOCOL);
+    const struct listener_address *beside = inter != NULL      ? listener_find(c, inter)
+                                            : protocol != NULL ? speaks(c, protocol)
+                                                               : NULL;
+    struct slice names = slice_from_text(config_text(c, CONFIG_CONTROLLER_LISTENERS)), name;
+    struct listener_address chosen = beside != NULL ? *beside : c->listeners[0];
+    while (chosen.port != 0 && is_port_taken(c, chosen.port))
+        chosen.port += QUORUM_PORT_ABOVE;
+    if (c->is_controller || chosen.port == 0 || chosen.port > UINT16_MAX ||
+        !names_next(&names, &name) || name.size == 0)
+        return config_refuse(
+            c, CONFIG_LISTENERS,
+            "also a listener for the quorum, with the name in controller.listener.names: "
+            "CONTROLLER://host:10092");
+    snprintf(chosen.name, sizeof(chosen.name), SLICE_FMT, SLICE_ARG(name));
+    c->controller = chosen;
+    return protocol_check(c, &c->controller);
+}
+
 static int listeners_check(struct config *c)
 {
     struct listener_address all[LISTENERS_MAX];
@@ -161,11 +209,18 @@ static int listeners_check(struct config *c)
     if (count >= 0 && c->listeners_count == 0 && c->is_broker)
         return config_refuse(c, CONFIG_LISTENERS, "at least one for clients");
     if (count >= 0 && c->controller.name[0] == '\0')
-        return config_refuse(
-            c, CONFIG_LISTENERS,
-            "also a listener for the quorum, with the name in controller.listener.names: "
-            "CONTROLLER://host:10092");
+        return controller_choose(c);
     return count < 0 ? count : 0;
+}
+
+void config_tell_chosen_listener(const struct config *c)
+{
+    struct listener_address all[LISTENERS_MAX];
+    if (list_parse(c, CONFIG_LISTENERS, all) == c->listeners_count)
+        LOG_INFO("this broker also listens for the quorum",
+                 "listener=%s host=%s port=%d next=\"the controllers must reach this port; for "
+                 "another one, add %s://host:port to listeners\"",
+                 c->controller.name, c->controller.host, c->controller.port, c->controller.name);
 }
 
 static bool is_any_address(const char *host)
@@ -207,17 +262,6 @@ static int advertised_check(struct config *c)
 }
 
 /* --- Between brokers --- */
-
-/* Kafka looks for the listener that is called like the protocol. */
-static const struct listener_address *speaks(const struct config *c, const char *protocol)
-{
-    const struct listener_address *found = listener_find(c, protocol);
-    int wanted = protocol_parse(slice_from_text(protocol));
-    for (int i = 0; found == NULL && i < c->listeners_count; i++)
-        if (c->listeners[i].security_protocol == wanted)
-            found = &c->listeners[i];
-    return found != NULL && found->security_protocol == wanted ? found : NULL;
-}
 
 /* Counts the entries of a list. */
 static int count_of(const struct config *c, enum config_key key)

@@ -356,9 +356,7 @@ static int listener_open(struct server *s, struct listener *l, const struct list
     if (secure && config->controller.security_protocol == SECURITY_SSL &&
         tls_new_for_nodes(config, false, true, &l->nodes) < 0)
         return -EINVAL;
-    int rc = server_listen(a, &l->sockets);
-    l->port = l->sockets.port;
-    return rc;
+    return 0;
 }
 
 static void idle_check(evutil_socket_t fd, short what, void *arg)
@@ -465,7 +463,8 @@ void server_resize(struct server *s, int threads)
     mutex_unlock(&s->lock);
 }
 
-int server_bind(const struct config *config, struct socket_buffers buffers, struct server **out)
+/* Makes the listeners, without their sockets. The caller frees *out, also after an error. */
+static int server_new(const struct config *config, struct server **out)
 {
     struct server *s = mem_zalloc(sizeof(*s));
     mutex_init(&s->lock);
@@ -480,8 +479,6 @@ int server_bind(const struct config *config, struct socket_buffers buffers, stru
         int rc = listener_open(s, &s->listeners[i], &config->listeners[i]);
         if (rc < 0)
             return rc;
-        FOR_EACH (fd, s->listeners[i].sockets.fds, s->listeners[i].sockets.count)
-            socket_buffers_set(*fd, buffers);
         s->count++;
     }
     FOR_EACH (l, s->listeners, s->count)
@@ -491,6 +488,27 @@ int server_bind(const struct config *config, struct socket_buffers buffers, stru
     *controller = (struct listener){.server = s, .port = config->controller.port};
     snprintf(controller->name, sizeof(controller->name), "%s", config->controller.name);
     return config->controller.port != 0 ? access_open(config, &config->controller, controller) : 0;
+}
+
+int server_check(const struct config *config)
+{
+    struct server *s;
+    int rc = server_new(config, &s);
+    server_free(s);
+    return rc;
+}
+
+int server_bind(const struct config *config, struct socket_buffers buffers, struct server **out)
+{
+    int rc = server_new(config, out);
+    for (int i = 0; rc == 0 && i < config->listeners_count; i++) {
+        struct listener *l = &(*out)->listeners[i];
+        rc = server_listen(&config->listeners[i], &l->sockets);
+        l->port = l->sockets.port;
+        FOR_EACH (fd, l->sockets.fds, l->sockets.count)
+            socket_buffers_set(*fd, buffers);
+    }
+    return rc;
 }
 
 void server_begin(struct server *s, const struct server_parts *parts)

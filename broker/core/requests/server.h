@@ -21,6 +21,8 @@ int server_bind(const struct config *config, struct socket_buffers buffers,
 /* All parts have started. From now on brokers are accepted that connect to the CONTROLLER
  * listener. */
 void server_begin(struct server *s, const struct server_parts *parts);
+/* Reads the listeners' certificates and logins as server_bind() does, but takes no port. */
+int server_check(const struct config *config) MUST_CHECK;
 /* Opens the sockets of one listener. Returns 0, or -errno after logging the reason. */
 int server_listen(const struct listener_address *a, struct listening *sockets) MUST_CHECK;
 /* Starts to accept clients. Call it once the node can serve their requests. */

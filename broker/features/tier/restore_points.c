@@ -347,6 +347,14 @@ static void points_run(void *arg)
     }
 }
 
+int restore_points_check(const struct config *c)
+{
+    const char *secret = config_text(c, CONFIG_TIER_RESTORE_KEY);
+    if (secret != NULL && *secret != '\0' && strlen(secret) < SEAL_SECRET_MIN)
+        return config_refuse(c, CONFIG_TIER_RESTORE_KEY, "at least 16 characters");
+    return 0;
+}
+
 int restore_points_start(struct tiers *t, struct restore_points **out)
 {
     const struct config *c = t->parts.config;
@@ -355,8 +363,8 @@ int restore_points_start(struct tiers *t, struct restore_points **out)
     *out = NULL;
     if (secret == NULL || *secret == '\0')
         return 0;
-    if (strlen(secret) < SEAL_SECRET_MIN)
-        return config_refuse(c, CONFIG_TIER_RESTORE_KEY, "at least 16 characters");
+    if (restore_points_check(c) < 0)
+        return -EINVAL;
     int err = config_quorum_dir(c, dir, sizeof(dir));
     if (err != 0)
         return err;

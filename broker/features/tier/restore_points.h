@@ -4,9 +4,12 @@
 
 #include "proto/base/check.h"
 
+struct config;
 struct restore_points;
 struct tiers;
 
+/* Checks the key, if there is one. 0, or -EINVAL after logging it. */
+int restore_points_check(const struct config *c) MUST_CHECK;
 /* 0, or -errno after logging it. *out stays NULL without the key. */
 int restore_points_start(struct tiers *t, struct restore_points **out) MUST_CHECK;
 /* Call it after the store was stopped. It frees them. NULL is allowed. */

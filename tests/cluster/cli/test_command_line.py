@@ -146,7 +146,8 @@ def test_unknown_words_after_the_file_are_refused(setup):
 
 def test_config_prints_what_can_be_read_again(tmp_path):
     path = tmp_path / "one.properties"
-    path.write_text("broker.rack=a\\\\b\nlog.dirs=/a,\\\n  /b\nssl.key.password=swordfish\n")
+    path.write_text("node.id=1\ncontroller.quorum.voters=1@127.0.0.1:10092\n"
+                    "broker.rack=a\\\\b\nlog.dirs=/a,\\\n  /b\nssl.key.password=swordfish\n")
 
     def settings():
         done = run("config", str(path))
@@ -225,6 +226,41 @@ def test_bad_value_stops_the_start_and_tells_what_is_right(setup, key):
     said = setup.refused(**{key.replace(".", "__"): value})
     assert f'bad configuration value key={key} value="{value}" right="' in said
     assert right in said
+
+
+TLS = "PLAINTEXT:SSL,CONTROLLER:PLAINTEXT"
+SASL = {"listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT"}
+STORE = {"remote.log.storage.system.enable": "true"}
+MISTAKES = [
+    *({key: value} for key, (value, _) in WRONG.items()),
+    {"node.id": None}, {"controller.quorum.voters": None}, {"listeners": "PLAINTEXT://127.0.0.1:0"},
+    {"replica.selector.class": "Mine"}, {"super.users": "admin"}, {"create.users": "nonsense"},
+    {"ssl.principal.mapping.rules": "nonsense"}, {"listener.security.protocol.map": TLS},
+    {"listener.security.protocol.map": TLS, "ssl.keystore.location": "/dev/null"},
+    {"listener.security.protocol.map": "CONTROLLER:SSL"}, SASL,
+    {**SASL, "sasl.enabled.mechanisms": "NONE"}, {**SASL, "sasl.enabled.mechanisms": "OAUTHBEARER"},
+    *({key: "https://127.0.0.1:0"}
+      for key in ("http.listener", "metrics.listener", "schema.registry.listener")),
+    {**STORE, "remote.storage.url": "ftp://store"},
+    {**STORE, "remote.storage.url": "file://FOLDER/store", "remote.storage.restore.key": "short"}]
+
+
+@pytest.mark.parametrize("mistake", MISTAKES, ids=lambda mistake: ",".join(mistake))
+def test_config_refuses_what_the_server_refuses_in_the_same_words(setup, mistake):
+    def errors(said):
+        return re.findall(r" ERROR +\S+ (.*)", said)
+
+    changes = {key: value and value.replace("FOLDER", str(setup.folder))
+               for key, value in mistake.items()}
+    checked = run("config", setup.write(**changes))
+    assert checked.returncode == 1 and not (setup.folder / "data").exists()
+    assert errors(checked.stderr) == errors(setup.refused(**changes)) != []
+
+
+def test_config_passes_the_file_of_a_running_node_and_needs_no_file(setup):
+    with setup.running():
+        assert run("config", setup.write()).returncode == 0
+    assert run("config").returncode == 0
 
 
 def test_bad_value_in_the_environment_or_after_set_is_told_too(setup):

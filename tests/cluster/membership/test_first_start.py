@@ -31,6 +31,31 @@ num.partitions=1
 offsets.topic.replication.factor=1
 log.dirs={folder}
 """
+# The same for its controller.properties, and for its broker.properties without the controllers.
+IN_BOTH = """
+controller.listener.names=CONTROLLER
+log.dirs={folder}
+num.io.threads=8
+num.recovery.threads.per.data.dir=2
+log.retention.hours=168
+share.coordinator.state.topic.replication.factor=1
+transaction.state.log.min.isr=1
+"""
+KAFKAS_CONTROLLER = IN_BOTH + """
+node.id=1
+process.roles=controller
+listeners=CONTROLLER://127.0.0.1:{quorum}
+advertised.listeners=CONTROLLER://localhost:{quorum}
+controller.quorum.bootstrap.servers=localhost:{quorum}
+"""
+KAFKAS_BROKER = IN_BOTH + """
+node.id=2
+process.roles=broker
+listeners=PLAINTEXT://localhost:{port}
+advertised.listeners=PLAINTEXT://localhost:{port}
+inter.broker.listener.name=PLAINTEXT
+listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT
+"""
 
 
 class Server:
@@ -190,14 +215,13 @@ def test_first_topics_are_there_for_the_first_client_and_do_not_come_back(tmp_pa
         assert topics(server) == {"events": 2, "later": 1}
 
 
-def test_controller_without_replicas_leads_a_broker_without_vote(tmp_path):
-    """As in Kafka's examples with isolated controllers."""
-    own = "controller.quorum.bootstrap.servers=localhost:{quorum}"
-    alone = re.sub("PLAINTEXT://[^,]*,", "", KAFKAS_OWN).replace("=broker,", "=")
-    broker = KAFKAS_OWN.replace("=broker,controller", "=broker").replace(
-        "node.id=1", "node.id=2").replace(own, "controller.quorum.voters=1@localhost:{first}")
-    with Server(tmp_path / "1", alone) as controller:
-        with Server(tmp_path / "2", broker, first=controller.quorum) as server:
+@pytest.mark.parametrize("quorum", ["controller.quorum.bootstrap.servers=localhost:{first}",
+                                    "controller.quorum.voters=1@localhost:{first}"])
+def test_controller_without_replicas_leads_a_broker_without_vote(tmp_path, quorum):
+    with Server(tmp_path / "1", KAFKAS_CONTROLLER) as controller:
+        with Server(tmp_path / "2", KAFKAS_BROKER + quorum, first=controller.quorum) as server:
+            server.await_word(f"listens for the quorum listener=CONTROLLER host=localhost "
+                              f"port={server.port + 1000} ")
             server.await_word(" started ")
             controller.await_word(" started ")
             with server.connect() as conn:
@@ -208,7 +232,11 @@ def test_controller_without_replicas_leads_a_broker_without_vote(tmp_path):
             status = [BINARY, "cluster", "status", tmp_path / "1" / "server.properties"]
             until(lambda: subprocess.run(status, capture_output=True, check=False).returncode == 0,
                   what="a status that is well")
-            assert b"voters 1 (no broker), standing by 2" in subprocess.check_output(status)
+            for node in "12":
+                file = tmp_path / node / "server.properties"
+                subprocess.run([BINARY, "config", file], capture_output=True, check=True)
+                assert b"voters 1 (no broker), standing by 2" in subprocess.check_output(
+                    [BINARY, "cluster", "status", file])
             server.process.terminate()
             assert server.ends() == 0
         controller.process.terminate()
