@@ -34,6 +34,16 @@ bool self_lease_may_return(const struct self *s, int64_t session_ms)
            late_ms >= 0 && late_ms < session_ms;
 }
 
+enum read_right self_reading(const struct self *s)
+{
+    if (atomic_load(&s->fenced))
+        return READING_NOTHING;
+    int64_t now_ms = clock_monotonic_ms();
+    if (now_ms < atomic_load(&s->lease_end_ms) || now_ms < atomic_load(&s->read_lease_end_ms))
+        return READING_ALL;
+    return now_ms < atomic_load(&s->alone_end_ms) ? READING_RECORDS : READING_NOTHING;
+}
+
 void self_hear_time(struct self *s, struct clock_vote vote)
 {
     mutex_lock(&s->clock_lock);

@@ -12,6 +12,13 @@
 #include "proto/base/troubles.h"
 #include "replication/node_clock.h"
 
+/* What consumers may be told (broker/core/cluster/read_lease.h). */
+enum read_right {
+    READING_NOTHING,
+    READING_RECORDS, /* committed records, but not that there are no others */
+    READING_ALL      /* no other broker can have taken a role from this one */
+};
+
 struct self {
     int32_t id;                /* constant */
     struct uuid incarnation;   /* of this process; constant */
@@ -21,8 +28,10 @@ struct self {
     _Atomic bool fenced;
     /* Until this time the controller counts this node as alive (monotonic clock). */
     _Atomic int64_t lease_end_ms;
-    _Atomic bool handing_over; /* leaving: batches wait for the next leader */
-    _Atomic bool resigned;     /* leaving: it answers for no group any more */
+    _Atomic int64_t read_lease_end_ms; /* until this time no controller can have fenced it */
+    _Atomic int64_t alone_end_ms;      /* until this time it counts as being without a controller */
+    _Atomic bool handing_over;  /* leaving: batches wait for the next leader */
+    _Atomic bool resigned;      /* leaving: it answers for no group any more */
     _Atomic bool stopping;
 
     struct mutex clock_lock;
@@ -42,6 +51,8 @@ bool self_has_lease(const struct self *s);
 /* Returns true if the lease has run out, and the node may still get it back: the controller has not
  * fenced it, as far as it knows, and would not have done so within session_ms. */
 bool self_lease_may_return(const struct self *s, int64_t session_ms);
+
+enum read_right self_reading(const struct self *s);
 
 /* --- The time. See replication/node_clock.h. Any thread. --- */
 

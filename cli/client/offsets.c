@@ -134,7 +134,9 @@ int offsets_resolve(struct cluster *c, struct place *places, size_t count, struc
     places_ask_for(first, count, OFFSET_FIRST);
     places_ask_for(end, count, OFFSET_END);
     int status = offsets_ask(c, first, count, isolation, SETTLE_MS);
-    if (status == STATUS_DONE)
+    if (position.kind == POSITION_BEGINNING) /* a broker without a quorum may not know the end */
+        end = first;
+    else if (status == STATUS_DONE)
         status = offsets_ask(c, end, count, isolation, SETTLE_MS);
     if (status == STATUS_DONE && position.kind == POSITION_TIME) {
         places_ask_for(places, count, position.value);

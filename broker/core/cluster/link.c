@@ -9,6 +9,7 @@
 
 #include "broker/core/cluster/drained_id.h"
 #include "broker/core/cluster/health_reports.h"
+#include "broker/core/cluster/read_lease.h"
 #include "broker/core/cluster/trouble_reports.h"
 #include "coord/controller/report.h"
 #include "coord/image/image_resources.h"
@@ -39,6 +40,7 @@ struct link {
     bool own;                      /* this node is the controller */
     struct event *timer;
     struct health_reports *health;
+    struct read_lease *reads;
     int64_t term;     /* of the quorum, as this node knows it */
     int32_t named_id; /* its leader, likewise */
     int64_t lost_ms;  /* since when it knows no controller that takes its hellos; 0: it does */
@@ -153,6 +155,7 @@ static void hello_accepted(struct link *l, const struct broker_hello_response *r
     /* The lease starts when the hello was sent, because the controller cannot have received it
      * earlier. */
     atomic_store(&self->lease_end_ms, l->hello_sent_ms + r->lease_ms);
+    read_lease_heard(l->reads);
     if (was_fenced != r->fenced)
         LOG_INFO(r->fenced ? "this broker is fenced" : "this broker is unfenced",
                  "node_id=%d broker_epoch=%ld", self->id, (long)r->broker_epoch);
@@ -309,6 +312,7 @@ static void hello(struct link *l)
         return;
     }
     health_reports_turn(l->health);
+    read_lease_turn(l->reads);
     bool known = point_to_leader(l); /* this cancels a hello to a former leader */
     if (l->hello_out) {
         l->hello_again = true;
@@ -450,6 +454,7 @@ static void start_run(void *arg)
     l->timer = evtimer_new(l->parts.thread->base, on_timer, l);
     CHECK(l->timer != NULL);
     l->health = health_reports_start(&l->parts);
+    l->reads = read_lease_start(&l->parts);
     hello_after(l, 1);
 }
 
@@ -495,6 +500,7 @@ static void stop_run(void *arg)
     l->stopped = true;
     event_free(l->timer);
     health_reports_stop(l->health);
+    read_lease_stop(l->reads);
     client_free(l->hello_client);
     client_free(l->forward_client);
     l->hello_client = l->forward_client = NULL;

@@ -645,11 +645,19 @@ void request_resume(struct request *req, void (*fn)(struct request *req, void *a
 enum error_code request_partition(struct request *req, const struct image_topic *topic,
                                   int32_t index, struct replica **r)
 {
+    enum read_right reading = self_has_lease(req->parts->self) ? READING_ALL : READING_NOTHING;
+    return request_partition_to_read(req, topic, index, reading, r);
+}
+
+enum error_code request_partition_to_read(struct request *req, const struct image_topic *topic,
+                                          int32_t index, enum read_right reading,
+                                          struct replica **r)
+{
     *r = NULL;
     const struct image_partition *p = topic ? image_find_partition(topic, index) : NULL;
     if (p == NULL)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
-    if (!self_has_lease(req->parts->self))
+    if (reading == READING_NOTHING)
         return ERR_NOT_LEADER_OR_FOLLOWER;
     *r = replicas_find(req->parts->replicas, topic->id, index);
     if (*r != NULL && !replica_is_truncating(*r))

@@ -14,6 +14,7 @@
 #pragma once
 
 #include "broker/core/requests/conn.h"
+#include "broker/self.h"
 #include "coord/image/image.h"
 #include "proto/api.h"
 #include "proto/errors.h"
@@ -174,11 +175,17 @@ bool request_unhold(struct request *req) ON(NET) MUST_CHECK;
 /* If `fn` is NULL, the answer is sent. */
 void request_resume(struct request *req, void (*fn)(struct request *req, void *arg), void *arg);
 
-/* Finds the local replica that produce, fetch, list offsets and others use as the leader. The
+/* Finds the local replica that a request uses as the leader. This node needs its lease. The
  * caller gives it back with replica_unref(). Errors are UNKNOWN_TOPIC_OR_PARTITION and
  * NOT_LEADER_OR_FOLLOWER. */
 enum error_code request_partition(struct request *req, const struct image_topic *topic,
                                   int32_t index, struct replica **r) MUST_CHECK;
+
+/* Does the same for a consumer, which needs no lease. `reading` is from self_reading(). Unless that
+ * is READING_ALL, the caller must not tell where the log ends. */
+enum error_code request_partition_to_read(struct request *req, const struct image_topic *topic,
+                                          int32_t index, enum read_right reading,
+                                          struct replica **r) MUST_CHECK;
 
 /* Returns true if the image makes this node the partition's leader, but the node has not taken over
  * the role yet. A refusal would cost the client a Metadata request. Call request_when_roles()

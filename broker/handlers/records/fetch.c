@@ -460,7 +460,7 @@ static enum error_code begin(struct request *req, const struct fetch_request *in
                                 .version = req->header.api_version,
                                 .replica_id = st->replica_id,
                                 .replica_epoch = st->replica_epoch,
-                                .refused = st->poses || !self_has_lease(&node->self),
+                                .refused = st->poses || fetch_reading(req, st) != READING_ALL,
                                 .acls_version = checked ? image_acls_version(req->image) : 0};
     enum error_code err = fetch_sessions_begin(node->fetch_sessions, in, &terms,
                                                clock_monotonic_ms(), &req->arena, &st->plan);
@@ -472,7 +472,9 @@ static enum error_code begin(struct request *req, const struct fetch_request *in
         st->quota = request_quota(req, QUOTA_FETCH);
     else
         req->run_us = 0; /* followers are never throttled */
-    if (st->replica_id < 0 && req->header.api_version >= READ_REPLICA_VERSION)
+    /* Without a lease, the ISR may name followers that have long been down. */
+    if (st->replica_id < 0 && req->header.api_version >= READ_REPLICA_VERSION &&
+        self_has_lease(&node->self))
         st->near = read_replica_near(req, in->rack_id);
     req->state = st;
     return ERR_NONE;

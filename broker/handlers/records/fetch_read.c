@@ -207,13 +207,33 @@ static void tail_fill(struct request *req, struct replica *r, struct fetch_parti
     buffer_deinit(&producers);
 }
 
+/* Followers need the lease, because their positions move the high watermark. */
+enum read_right fetch_reading(const struct request *req, const struct fetch_state *st)
+{
+    if (st->replica_id < 0)
+        return self_reading(req->parts->self);
+    return self_has_lease(req->parts->self) ? READING_ALL : READING_NOTHING;
+}
+
+/* A broker that may have been replaced does not say that there are no records: the consumer would
+ * wait here for ever, or give up its position. It sends the consumer to look for the leader. */
+static enum error_code only_records(enum error_code err, const struct replica_read *want,
+                                    const struct partition_read *read)
+{
+    int64_t end =
+        want->upto == READ_TO_LAST_STABLE ? read->last_stable_offset : read->high_watermark;
+    bool none = err == ERR_NONE && (read->diverging || want->offset >= end);
+    return none || err == ERR_OFFSET_OUT_OF_RANGE ? ERR_NOT_LEADER_OR_FOLLOWER : err;
+}
+
 static enum error_code read_one(struct request *req, const struct fetch_state *st,
                                 const struct image_topic *topic, int i, struct fetch_round *round)
 {
     const struct fetch_want *w = &st->plan.wants[i];
     struct fetch_partition_result *o = &st->found[i];
     struct replica *r;
-    enum error_code err = request_partition(req, topic, w->partition, &r);
+    enum read_right reading = fetch_reading(req, st);
+    enum error_code err = request_partition_to_read(req, topic, w->partition, reading, &r);
     if (err != ERR_NONE)
         return err;
     traffic_add(r->traffic, TRAFFIC_FETCHES, 1);
@@ -234,6 +254,7 @@ static enum error_code read_one(struct request *req, const struct fetch_state *s
         tail_fill(req, r, o, round);
     } else if (err == ERR_NONE) {
         err = read_cached(st, i, r, &want, &read, round);
+        err = reading == READING_ALL ? err : only_records(err, &want, &read);
     }
     st->tier_loads[i] = read.tier_pending ? read.tier_loads : -1;
     round->awaits_store = round->awaits_store || read.tier_pending;

@@ -42,6 +42,7 @@ struct fetch_round {
 
 const struct image_topic *fetch_topic_of(const struct request *req, const struct fetch_want *w);
 struct follower_fetch fetch_position_of(const struct fetch_state *st, const struct fetch_want *w);
+enum read_right fetch_reading(const struct request *req, const struct fetch_state *st);
 bool fetch_reads_any_role(const struct request *req, const struct fetch_state *st);
 bool fetch_streams(const struct fetch_state *st, const struct fetch_want *w);
 int64_t fetch_read_offset(const struct fetch_state *st, const struct fetch_want *w);

@@ -36,6 +36,13 @@ static int64_t store_wait_ms(const struct request *req)
     return most_ms - (clock_monotonic_us() - req->start_us) / 1000;
 }
 
+/* The first offset, and a record that was found by its time, do not depend on where the log
+ * ends. */
+static bool depends_on_end(int64_t timestamp, const struct replica_offset *found)
+{
+    return timestamp != -2 && (timestamp < 0 || found->offset < 0);
+}
+
 static enum error_code look_up(struct request *req, const struct list_offsets_request *in,
                                const struct image_topic *topic,
                                const struct list_offsets_partition *p,
@@ -45,7 +52,8 @@ static enum error_code look_up(struct request *req, const struct list_offsets_re
     if (!timestamp_known(p->timestamp, req->header.api_version))
         return ERR_UNSUPPORTED_VERSION;
     struct replica *r;
-    enum error_code err = request_partition(req, topic, p->partition_index, &r);
+    enum read_right reading = self_reading(req->parts->self);
+    enum error_code err = request_partition_to_read(req, topic, p->partition_index, reading, &r);
     if (err != ERR_NONE)
         return err;
     enum partition_read_upto upto = in->replica_id >= 0        ? READ_TO_LOG_END
@@ -58,6 +66,8 @@ static enum error_code look_up(struct request *req, const struct list_offsets_re
         if (store_wait_ms(req) > 0)
             request_await_data(req, r, WAIT_TIER_LOAD, found.tier_loads);
     }
+    if (err == ERR_NONE && reading != READING_ALL && depends_on_end(p->timestamp, &found))
+        err = ERR_NOT_LEADER_OR_FOLLOWER;
     replica_unref(r);
     o->offset = found.offset;
     o->timestamp = found.timestamp;

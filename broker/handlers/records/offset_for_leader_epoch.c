@@ -9,7 +9,10 @@ static enum error_code look_up(struct request *req, const struct image_topic *to
                                struct offset_for_leader_epoch_partition_result *o)
 {
     struct replica *r;
-    enum error_code err = request_partition(req, topic, p->partition, &r);
+    /* Under another leader an epoch may end elsewhere, and the client would truncate wrongly. */
+    bool sure = self_reading(req->parts->self) == READING_ALL;
+    enum error_code err = request_partition_to_read(req, topic, p->partition,
+                                                    sure ? READING_ALL : READING_NOTHING, &r);
     if (err != ERR_NONE)
         return err;
     err = replica_epoch_end(r, p->current_leader_epoch, p->leader_epoch, &o->leader_epoch,

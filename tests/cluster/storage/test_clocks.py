@@ -1,7 +1,6 @@
 """No clock decides alone: a node with a wrong clock deletes and expires nothing."""
 import contextlib
 import json
-import pathlib
 import sqlite3
 import subprocess
 
@@ -14,42 +13,17 @@ from messages import ask
 from millrace_cluster import until
 from raw import api, groups
 from raw.records import batch, batches, now_ms
+from wall_clock import Clock
 
-FAKETIME = next(pathlib.Path("/usr/lib").glob("*/faketime/libfaketime.so.1"))
 MONTH_S = 30 * 86400
 QUICK = {"log_retention_check_interval_ms": 100, "offsets_retention_check_interval_ms": 100,
          "log_cleaner_backoff_ms": 50, "log_segment_bytes": 1 << 20}
 
 
-class Clock:
-    """The wall clock of one node."""
-
-    def __init__(self, folder):
-        self.file, self.pids, self.server = folder / "clock", folder / "pids", folder / "server"
-        self.server.write_text(
-            f"#!/bin/sh\necho $$ >>'{self.pids}'\nLD_PRELOAD={FAKETIME} "
-            f"FAKETIME_DONT_FAKE_MONOTONIC=1 FAKETIME_TIMESTAMP_FILE='{self.file}' "
-            f"FAKETIME_CACHE_DURATION=1 exec '{BINARY}' \"$@\"\n")
-        self.server.chmod(0o755)
-        self.pids.touch()
-
-    def set(self, seconds):
-        self.file.with_suffix(".new").write_text(f"{seconds:+d}\n")
-        self.file.with_suffix(".new").rename(self.file)
-
-    def restart(self, cluster, node, seconds):
-        cluster.stop(node)
-        self.set(seconds)
-        cluster.start(node, env={"MILLRACE": str(self.server)})
-
-
 @pytest.fixture
 def clock(tmp_path):
-    made = Clock(tmp_path)
-    yield made
-    for pid in made.pids.read_text().split():  # a killed process leaves these behind
-        for name in f"faketime_shm_{pid}", f"sem.faketime_sem_{pid}":
-            pathlib.Path("/dev/shm", name).unlink(missing_ok=True)
+    with contextlib.closing(Clock(tmp_path)) as made:
+        yield made
 
 
 def write(cluster, topic, partition, count=1, age_ms=0):
