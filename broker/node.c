@@ -8,6 +8,7 @@
 #include "broker/core/cluster/controller_host.h"
 #include "broker/core/cluster/fetchers.h"
 #include "broker/core/cluster/first_topics.h"
+#include "broker/core/cluster/gathering.h"
 #include "broker/core/cluster/handover.h"
 #include "broker/core/cluster/link.h"
 #include "broker/core/config/config_access.h"
@@ -40,7 +41,6 @@
 #define FETCH_SESSION_BYTES       250000000 /* a million partitions that are named by id */
 #define UNFENCED_POLL_US          2000
 #define PATIENCE_MS               1000
-#define FIRST_TOPICS_MS           2000
 #define SHUTDOWN_TIMEOUT_MS       5000
 #define LINGER_MS                 250
 
@@ -212,55 +212,70 @@ static void load_run(void *arg)
     wiring_open(n->wiring);
 }
 
-static bool knows_the_cluster(struct node *n)
+/* Returns the image from which Metadata would answer, or NULL while this node has only old ones. */
+static struct image *image_known(struct node *n)
 {
-    struct image *img = quorum_image(n->quorum);
-    bool knows = img != NULL && wiring_is_complete(n->wiring, img);
+    struct image *img = wiring_image(n->wiring);
+    if (img == NULL)
+        img = quorum_image(n->quorum);
+    if (img == NULL || !n->config.is_broker || wiring_is_complete(n->wiring, img))
+        return img;
     image_unref(img);
-    return knows;
+    return NULL;
 }
 
-/* Returns true once this node serves. That includes a limited wait for the topics of
- * `create.topics`: clients that came earlier would create them with other settings. */
-static bool is_serving(struct node *n, int64_t *unfenced_ms)
+/* *since_ms is the time since which some broker serves, or 0. */
+static enum cluster_start start_judge(struct node *n, const struct image *img, int64_t *since_ms)
 {
-    struct image *img = quorum_image(n->quorum);
-    bool serving = n->config.is_broker ? !atomic_load(&n->self.fenced) : img != NULL;
-    if (serving && *unfenced_ms == 0)
-        *unfenced_ms = clock_monotonic_ms();
-    image_unref(img);
-    img = wiring_image(n->wiring); /* Metadata answers from this one */
-    if (serving && clock_monotonic_ms() - *unfenced_ms < FIRST_TOPICS_MS)
-        serving = !n->config.is_broker || (!first_topics_awaited(&n->config, img) &&
-                                           !subsystems_are_awaited(&n->subsystems, img));
-    image_unref(img);
-    return serving;
+    struct quorum_status status;
+    if (!n->config.is_broker)
+        return img != NULL ? CLUSTER_STARTED : CLUSTER_NOBODY_SERVES;
+    quorum_status(n->quorum, &status);
+    enum cluster_start start =
+        gathering_judge(img, gathering_expected(&n->config, status.voters_count));
+    if (start == CLUSTER_NOBODY_SERVES) {
+        *since_ms = 0;
+        return start;
+    }
+    if (*since_ms == 0)
+        *since_ms = clock_monotonic_ms();
+    bool awaits = start == CLUSTER_GATHERS || first_topics_awaited(&n->config, img) ||
+                  subsystems_are_awaited(&n->subsystems, img);
+    return awaits && clock_monotonic_ms() - *since_ms < GATHERING_MS ? CLUSTER_GATHERS
+                                                                     : CLUSTER_STARTED;
 }
 
-/* Waits until this node serves partitions. If that takes long, it accepts clients earlier, so that
- * they at least learn about the other brokers. */
+/* Waits until this node serves partitions, and the cluster has started. If that takes long, it
+ * accepts clients earlier, so that they at least learn about the other brokers. */
 static void accept_when_useful(struct node *n)
 {
-    int64_t began_ms = clock_monotonic_ms(), unfenced_ms = 0;
+    int64_t began_ms = clock_monotonic_ms(), since_ms = 0;
     struct service_start start = {0};
     char news[128];
     bool accepting = false;
-    while (!is_serving(n, &unfenced_ms) && !stop_is_wanted()) {
-        if (!accepting && unfenced_ms == 0 && clock_monotonic_ms() - began_ms >= PATIENCE_MS &&
-            knows_the_cluster(n)) {
-            LOG_INFO("answering clients, not serving partitions yet", "node_id=%d loaded=%d",
-                     n->self.id, replicas_loaded(n->replicas));
+    while (!stop_is_wanted()) {
+        struct image *img = image_known(n);
+        enum cluster_start cluster = start_judge(n, img, &since_ms);
+        bool knows = img != NULL;
+        bool serves = knows && (!n->config.is_broker || !atomic_load(&n->self.fenced));
+        image_unref(img);
+        atomic_store(&n->self.cluster_start, cluster);
+        if (!accepting && (serves || (knows && clock_monotonic_ms() - began_ms >= PATIENCE_MS))) {
+            if (!serves)
+                LOG_INFO("answering clients, not serving partitions yet", "node_id=%d loaded=%d",
+                         n->self.id, replicas_loaded(n->replicas));
             server_accept(n->server);
             accepting = true;
         }
+        if (serves && cluster == CLUSTER_STARTED)
+            break;
         if (service_start_news(&start, clock_monotonic_ms(), replicas_logs_left(n->replicas),
                                atomic_load(&n->open_replicas) == NULL, news, sizeof(news)))
             service_tell(news);
         service_watch(&n->watch, &n->net, clock_monotonic_ms());
         usleep(UNFENCED_POLL_US);
     }
-    if (!accepting && !stop_is_wanted())
-        server_accept(n->server);
+    atomic_store(&n->self.started_ms, clock_monotonic_ms());
 }
 
 static void fetch_sessions_make(struct node *n)

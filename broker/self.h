@@ -12,6 +12,10 @@
 #include "proto/base/troubles.h"
 #include "replication/node_clock.h"
 
+/* How far the cluster was when this node last looked (broker/core/cluster/gathering.h). It stays
+ * CLUSTER_STARTED once the node has started. */
+enum cluster_start { CLUSTER_NOBODY_SERVES, CLUSTER_GATHERS, CLUSTER_STARTED };
+
 /* What consumers may be told (broker/core/cluster/read_lease.h). */
 enum read_right {
     READING_NOTHING,
@@ -30,6 +34,8 @@ struct self {
     _Atomic int64_t lease_end_ms;
     _Atomic int64_t read_lease_end_ms; /* until this time no controller can have fenced it */
     _Atomic int64_t alone_end_ms;      /* until this time it counts as being without a controller */
+    _Atomic enum cluster_start cluster_start;
+    _Atomic int64_t started_ms; /* 0: it has not started yet */
     _Atomic bool handing_over;  /* leaving: batches wait for the next leader */
     _Atomic bool resigned;      /* leaving: it answers for no group any more */
     _Atomic bool stopping;

@@ -1,6 +1,7 @@
 /* Creates the topics that a cluster begins with. */
 #include "broker/core/cluster/first_topics.h"
 
+#include "broker/core/cluster/gathering.h"
 #include "broker/core/config/first_topics.h"
 #include "coord/metadata/command.h"
 #include "coord/metadata/metadata.h"
@@ -8,12 +9,81 @@
 #include "proto/base/rng.h"
 #include "proto/text/names.h"
 
-#define COMMAND_MS  5000
-#define PATIENCE_MS 3000 /* for brokers that start a little later than the first ones */
+#define COMMAND_MS 5000
+#define POLICY     SLICE("cleanup.policy")
 
 static bool is_known(const struct image *img, struct slice name)
 {
     return names_have(image_cluster_config(img, FIRST_TOPICS_MADE), name);
+}
+
+static bool list_find(const struct config *c, struct slice name, struct first_topic *out)
+{
+    struct slice rest = slice_from_text(config_text(c, CONFIG_CREATE_TOPICS));
+    while (first_topic_next(&rest, out) > 0)
+        if (slice_equal(out->name, name))
+            return true;
+    return false;
+}
+
+static void command_complete(const struct config *c, const struct first_topic *topic,
+                             struct create_topic *command, struct image_config *policy)
+{
+    if (command->partitions == -1 && command->replication_factor == -1 &&
+        command->configs_count == 0 && !slice_is_null(topic->policy)) {
+        *policy = (struct image_config){POLICY, topic->policy};
+        command->configs = policy;
+        command->configs_count = 1;
+    }
+    if (command->partitions == -1)
+        command->partitions = topic->partitions > 0
+                                  ? topic->partitions
+                                  : (int32_t)config_number(c, CONFIG_NUM_PARTITIONS);
+    if (command->replication_factor == -1)
+        command->replication_factor =
+            (int16_t)(topic->replication_factor > 0 ? topic->replication_factor
+                                                    : config_number(c, CONFIG_REPLICATION_FACTOR));
+}
+
+void first_topic_defaults(const struct config *c, struct create_topic *command,
+                          struct image_config *policy)
+{
+    struct first_topic topic;
+    if (!list_find(c, command->name, &topic))
+        topic = (struct first_topic){command->name, -1, -1, SLICE_NULL};
+    command_complete(c, &topic, command, policy);
+}
+
+static struct slice policy_of(const struct image_topic *t)
+{
+    struct slice own = image_topic_config(t, POLICY);
+    return slice_is_null(own) ? SLICE("(default)") : own;
+}
+
+static int replicas_of(const struct image_topic *t)
+{
+    return t->partitions[0].replicas_count - t->partitions[0].adding_count;
+}
+
+bool first_topic_differs(const struct image *img, const struct first_topic *topic)
+{
+    const struct image_topic *t = image_find_topic(img, topic->name);
+    if (t == NULL)
+        return false;
+    bool compacts = names_have(policy_of(t), SLICE("compact"));
+    bool deletes = !compacts || names_have(policy_of(t), SLICE("delete"));
+    return (topic->partitions > 0 && topic->partitions != t->partitions_count) ||
+           (topic->replication_factor > 0 && topic->replication_factor != replicas_of(t)) ||
+           (!slice_is_null(topic->policy) &&
+            (compacts != names_have(topic->policy, SLICE("compact")) ||
+             deletes != names_have(topic->policy, SLICE("delete"))));
+}
+
+bool first_topic_is_coming(const struct config *c, const struct image *img, struct slice name)
+{
+    struct first_topic topic;
+    return list_find(c, name, &topic) && !is_known(img, name) &&
+           image_find_topic(img, name) == NULL;
 }
 
 enum first_topic_step first_topic_decide(const struct config *c, const struct image *img,
@@ -25,16 +95,9 @@ enum first_topic_step first_topic_decide(const struct config *c, const struct im
         return FIRST_TOPIC_KNOWN;
     if (image_find_topic(img, topic->name) != NULL)
         return FIRST_TOPIC_NOTE;
-    *command = (struct create_topic){.name = topic->name,
-                                     .partitions = topic->partitions,
-                                     .replication_factor = topic->replication_factor,
-                                     .configs = configs,
-                                     .configs_count = !slice_is_null(topic->policy)};
-    *configs = (struct image_config){SLICE("cleanup.policy"), topic->policy};
-    if (command->partitions < 0)
-        command->partitions = (int32_t)config_number(c, CONFIG_NUM_PARTITIONS);
-    if (command->replication_factor < 0)
-        command->replication_factor = (int16_t)config_number(c, CONFIG_REPLICATION_FACTOR);
+    *command =
+        (struct create_topic){.name = topic->name, .partitions = -1, .replication_factor = -1};
+    command_complete(c, topic, command, configs);
     return metadata_check_create_topic(img, command, reason) == ERR_NONE ? FIRST_TOPIC_CREATE
                                                                          : FIRST_TOPIC_WAIT;
 }
@@ -71,6 +134,16 @@ static void note(struct first_topics *f, struct slice names)
     submit(f, COMMAND(alter_configs, &alter));
 }
 
+static void compare(const struct image *img, const struct first_topic *topic)
+{
+    const struct image_topic *t = image_find_topic(img, topic->name);
+    if (first_topic_differs(img, topic))
+        LOG_WARN("a topic of create.topics exists in another shape, and stays as it is",
+                 "topic=" SLICE_FMT " partitions=%d replication_factor=%d policy=" SLICE_FMT
+                 " way_out=\"change the topic, or its entry in create.topics\"",
+                 SLICE_ARG(t->name), t->partitions_count, replicas_of(t), SLICE_ARG(policy_of(t)));
+}
+
 /* Every voter is a broker, too, unless it has the role `controller` alone. */
 static bool brokers_are_there(const struct first_topics *f, const struct image *img, int64_t now_ms)
 {
@@ -79,7 +152,7 @@ static bool brokers_are_there(const struct first_topics *f, const struct image *
     quorum_status(f->quorum, &status);
     FOR_EACH (b, img->brokers, img->brokers_count)
         active += image_broker_here(img, (*b)->node_id);
-    return active >= status.voters_count || (active > 0 && now_ms - f->began_ms >= PATIENCE_MS);
+    return active >= status.voters_count || (active > 0 && now_ms - f->began_ms >= GATHERING_MS);
 }
 
 void first_topics_tick(struct first_topics *f, const struct image *img, int64_t now_ms)
@@ -99,8 +172,11 @@ void first_topics_tick(struct first_topics *f, const struct image *img, int64_t 
         char reason[200] = "";
         switch (first_topic_decide(f->config, img, &topic, &config, &c, reason)) {
         case FIRST_TOPIC_KNOWN:
+            if (!f->compared)
+                compare(img, &topic);
             break;
         case FIRST_TOPIC_NOTE:
+            compare(img, &topic);
             buffer_printf(&names, "%s" SLICE_FMT, names.size > 0 ? "," : "", SLICE_ARG(topic.name));
             break;
         case FIRST_TOPIC_CREATE:
@@ -114,6 +190,7 @@ void first_topics_tick(struct first_topics *f, const struct image *img, int64_t 
             break;
         }
     }
+    f->compared = true;
     if (names.size > 0)
         note(f, buffer_slice(&names));
     buffer_deinit(&names);

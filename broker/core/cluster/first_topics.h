@@ -2,6 +2,8 @@
  * Creates the topics in `create.topics`, on the active controller. It waits until the brokers are
  * there, so that the topics are spread over them. The metadata remembers which topics were made, so
  * that one that is deleted later stays deleted, and one that is added to the list is created.
+ *
+ * A client may be first, or create a deleted one again. It gets the list's shape, too.
  */
 #pragma once
 
@@ -15,6 +17,7 @@ struct first_topics {
     struct quorum *quorum;
     int64_t began_ms;
     bool told;         /* the log line that topics cannot be created yet was written */
+    bool compared;     /* the topics that were created earlier were compared with the list */
     _Atomic int asked; /* commands without an answer */
 };
 
@@ -28,6 +31,18 @@ enum first_topic_step {
 
 struct create_topic;
 struct first_topic;
+
+/* Replaces each -1 in a command without assignments: by what the list says about its name, or else
+ * by the node's default. A command that has nothing but the name gets the list's policy, too, which
+ * is stored in `policy`. Pure. */
+void first_topic_defaults(const struct config *c, struct create_topic *command,
+                          struct image_config *policy);
+
+/* Returns true if the topic exists, and has not the shape that the list names. Pure. */
+bool first_topic_differs(const struct image *img, const struct first_topic *topic);
+
+/* Returns true if the list has this name, and the topic has never existed. Pure. */
+bool first_topic_is_coming(const struct config *c, const struct image *img, struct slice name);
 
 /* Decides about one topic. Pure; `command` lacks only the topic's id. `configs` has room for
  * one. */

@@ -5,9 +5,9 @@
 #include <stdio.h>
 
 #include "broker/core/requests/access.h"
-#include "broker/core/requests/lease_wait.h"
 #include "broker/core/requests/login.h"
 #include "broker/core/requests/proxy.h"
+#include "broker/core/requests/request_gate.h"
 #include "broker/core/requests/request_quota.h"
 #include "proto/base/logging.h"
 
@@ -180,7 +180,7 @@ static bool is_of_broker(struct request *req)
            access_is_replica(req, id);
 }
 
-static bool administers(const struct handler *h)
+bool handler_administers(const struct handler *h)
 {
     enum acl_operation op = h->needs[0].operation;
     return op == ACL_CREATE || op == ACL_DELETE || op == ACL_ALTER || op == ACL_ALTER_CONFIGS;
@@ -252,7 +252,8 @@ void dispatch(struct request *req)
     if (!decode(req, &reader))
         return;
     atomic_store_explicit(&req->conn->of_broker, is_of_broker(req), memory_order_relaxed);
-    atomic_store_explicit(&req->conn->administers, administers(req->handler), memory_order_relaxed);
+    atomic_store_explicit(&req->conn->administers, handler_administers(req->handler),
+                          memory_order_relaxed);
     if (!request_charge(req, reader.items)) {
         request_refuse(req, NO_MEMORY_REASON);
         return;
@@ -261,5 +262,5 @@ void dispatch(struct request *req)
         request_quota(req, QUOTA_REQUEST).rate > 0)
         req->run_us = req->start_us;
     if (!is_forbidden(req))
-        lease_wait_handle(req);
+        request_gate_pass(req);
 }

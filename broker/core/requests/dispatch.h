@@ -54,3 +54,5 @@ bool handler_needs(const struct handler *h, enum acl_resource resource,
 /* The lowest version that ApiVersions reports. For Produce it is 0, although versions 0 to 2 are
  * refused: old versions of librdkafka do not compress otherwise. */
 int16_t handler_advertised_min(const struct api_info *api);
+/* Returns true if the API changes the cluster's topics, settings or rights. */
+bool handler_administers(const struct handler *h);

@@ -1,6 +1,8 @@
 /* Carries a route's decision out: see call.h. */
 #include "broker/features/registry/call.h"
 
+#include <unistd.h>
+
 #include "broker/core/cluster/barrier.h"
 #include "broker/core/cluster/wiring.h"
 #include "broker/observe/audit/audit.h"
@@ -9,6 +11,8 @@
 
 #define COMMAND_TIMEOUT_MS 10000
 #define CALL_TIMEOUT_MS    30000 /* after this, no route begins */
+#define JOIN_WAIT_MS       20000 /* shorter than the clients' timeouts */
+#define JOIN_LOOK_US       20000
 
 void registry_call_init(struct registry_call *c)
 {
@@ -36,6 +40,25 @@ static struct decision *decision_clear(struct registry_call *c)
     return &c->decision;
 }
 
+/* While a node replays its log, it may have old schemas, passwords and ACLs. */
+static bool has_joined(struct registry *r)
+{
+    if (r->joined)
+        return true;
+    struct image *img = quorum_image(r->services.quorum);
+    if (img != NULL && wiring_is_complete(r->services.wiring, img))
+        r->joined = true;
+    image_unref(img);
+    return r->joined;
+}
+
+void registry_call_await_start(struct registry_call *c)
+{
+    int64_t end_ms = c->deadline_ms - CALL_TIMEOUT_MS + JOIN_WAIT_MS;
+    while (!has_joined(c->r) && !c->r->stopping && clock_monotonic_ms() < end_ms)
+        usleep(JOIN_LOOK_US);
+}
+
 bool registry_call_look(struct registry_call *c)
 {
     struct registry *r = c->r;
@@ -44,12 +67,9 @@ bool registry_call_look(struct registry_call *c)
         return decision_fail(d, REGISTRY_UNAVAILABLE, "This node is stopping.");
     if (clock_monotonic_ms() > c->deadline_ms)
         return decision_fail(d, REGISTRY_UNAVAILABLE, "The registry is busy. Try again.");
-    /* While a node replays its log, it may have old schemas, passwords and ACLs. */
-    bool joined = r->joined;
-    d->img = quorum_image(r->services.quorum);
-    if (!joined && (d->img == NULL || !wiring_is_complete(r->services.wiring, d->img)))
+    if (!has_joined(r))
         return decision_fail(d, REGISTRY_UNAVAILABLE, "This node has not reached its cluster yet.");
-    r->joined = true;
+    d->img = quorum_image(r->services.quorum);
     return true;
 }
 

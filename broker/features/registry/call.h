@@ -28,6 +28,9 @@ struct registry_call {
 void registry_call_init(struct registry_call *c);
 void registry_call_deinit(struct registry_call *c);
 
+/* Waits for a while if this node has not reached its cluster yet, because serializers give up after
+ * a few errors. It holds its thread, for which no other call has work then. Not on a NET thread. */
+void registry_call_await_start(struct registry_call *c);
 /* Begins a new decision, on the newest image. It fails if this node cannot serve now. */
 bool registry_call_look(struct registry_call *c) MUST_CHECK;
 /* Takes it from there. Not on a NET thread. */

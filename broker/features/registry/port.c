@@ -83,6 +83,7 @@ static bool login_check(struct port_call *p)
 static void call_begin(void *arg)
 {
     struct port_call *p = arg;
+    registry_call_await_start(&p->call);
     if (registry_call_look(&p->call) && login_check(p))
         registry_call_run(&p->call);
     else

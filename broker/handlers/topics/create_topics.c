@@ -1,12 +1,15 @@
 /* CreateTopics. Each topic has its own command, and one answer is sent for all. */
 #include <stdlib.h>
 
+#include "broker/core/cluster/first_topics.h"
 #include "broker/core/config/topic_settings.h"
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/catch_up.h"
 #include "broker/core/requests/config_change.h"
+#include "broker/core/requests/dispatch.h"
 #include "broker/core/requests/named.h"
 #include "broker/core/requests/request.h"
+#include "broker/core/requests/request_gate.h"
 #include "broker/core/requests/request_quota.h"
 #include "broker/core/requests/submissions.h"
 #include "broker/features/offsets_topic/topic.h"
@@ -14,10 +17,12 @@
 #include "coord/image/topic_rules.h"
 #include "coord/metadata/command.h"
 #include "coord/metadata/metadata.h"
+#include "proto/base/clock.h"
 #include "proto/base/order.h"
 #include "proto/base/rng.h"
 
-#define STRICT_VERSION 6 /* the first version with THROTTLING_QUOTA_EXCEEDED (KIP-599) */
+#define STRICT_VERSION  6 /* the first version with THROTTLING_QUOTA_EXCEEDED (KIP-599) */
+#define BROKERS_LOOK_MS 20
 
 /* Fills in all settings of the new topic and where each comes from (KIP-525). A client that may not
  * see them does not get the numbers of partitions and replicas either, as in Kafka. */
@@ -87,17 +92,10 @@ static void finish(struct request *req)
 static void command_fill(struct request *req, const struct create_topics_topic *in,
                          struct create_topic *c)
 {
-    const struct config *config = &req->node->config;
     *c = (struct create_topic){.name = in->name,
                                .topic_id = rng_system_uuid(),
                                .partitions = in->num_partitions,
                                .replication_factor = in->replication_factor};
-    if (in->assignments_count <= 0) {
-        if (c->partitions == -1)
-            c->partitions = (int32_t)config_number(config, CONFIG_NUM_PARTITIONS);
-        if (c->replication_factor == -1)
-            c->replication_factor = (int16_t)config_number(config, CONFIG_REPLICATION_FACTOR);
-    }
     c->assignments =
         arena_need(&req->arena, sizeof(*c->assignments) * (size_t)MAX(in->assignments_count, 0));
     c->assignments_count = MAX(in->assignments_count, 0);
@@ -110,6 +108,8 @@ static void command_fill(struct request *req, const struct create_topics_topic *
     for (int i = 0; i < c->configs_count; i++)
         c->configs[i] =
             (struct image_config){in->configs[i].name, config_value_trim(in->configs[i].value)};
+    if (c->assignments_count == 0)
+        first_topic_defaults(&req->node->config, c, arena_need(&req->arena, sizeof(*c->configs)));
     if (offsets_topic_is_meant(req->image, c->name))
         offsets_topic_prepare(c, &req->arena);
 }
@@ -166,9 +166,38 @@ static bool any_exists(struct request *req, const struct create_topics_request *
     return false;
 }
 
+/* Clients take INVALID_REPLICATION_FACTOR for final. So a request waits for brokers that are late,
+ * but leaves the client the time to read the refusal. */
+static bool awaits_brokers(const struct request *req, const struct create_topics_request *in)
+{
+    if (clock_monotonic_us() - req->start_us >= (int64_t)in->timeout_ms * 900)
+        return false;
+    FOR_EACH (t, in->topics, in->topics_count) {
+        struct create_topic c = {.name = t->name, .replication_factor = t->replication_factor};
+        struct image_config policy;
+        first_topic_defaults(&req->node->config, &c, &policy);
+        int replicas =
+            t->assignments_count > 0 ? t->assignments[0].broker_ids_count : c.replication_factor;
+        if (request_gate_awaits_brokers(req, replicas))
+            return true;
+    }
+    return false;
+}
+
+static void brokers_look(struct request *req)
+{
+    image_unref(req->image);
+    req->image = quorum_image(req->node->quorum);
+    handler_run(req);
+}
+
 HANDLER(create_topics)
 {
     thread_assert(&NET);
+    if (awaits_brokers(req, in)) {
+        request_when_any(req, BROKERS_LOOK_MS, brokers_look);
+        return;
+    }
     if (any_exists(req, in) && request_catch_up(req))
         return;
     struct submissions *all = submissions_new(req, in->timeout_ms, finish);

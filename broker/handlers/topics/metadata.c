@@ -124,9 +124,13 @@ static enum error_code missing_error(struct request *req, const struct metadata_
         return ERR_UNKNOWN_TOPIC_ID;
     if (!topic_name_valid(in->name))
         return ERR_INVALID_TOPIC_EXCEPTION;
-    enum error_code err =
-        creates(req, req->in) ? access_check_topic(req, in->name, ACL_CREATE) : ERR_NONE;
-    return err != ERR_NONE ? err : ERR_UNKNOWN_TOPIC_OR_PARTITION;
+    bool created = creates(req, req->in);
+    enum error_code err = created ? access_check_topic(req, in->name, ACL_CREATE) : ERR_NONE;
+    if (err != ERR_NONE)
+        return err;
+    /* Clients give up on an unknown topic, but wait for a leader. */
+    return topic_create_is_coming(req, in->name, created) ? ERR_LEADER_NOT_AVAILABLE
+                                                          : ERR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
 static void wanted_fill(struct request *req, const struct metadata_topic *in,

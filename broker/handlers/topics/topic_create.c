@@ -1,21 +1,35 @@
 /* Creates topics automatically. */
 #include "broker/handlers/topics/topic_create.h"
 
-#include "broker/core/config/config.h"
+#include "broker/core/cluster/first_topics.h"
+#include "broker/core/requests/request_gate.h"
 #include "broker/core/requests/request_quota.h"
 #include "broker/features/offsets_topic/topic.h"
 #include "coord/metadata/command.h"
 #include "proto/base/rng.h"
 
+static struct create_topic command_of(const struct request *req, struct slice name,
+                                      struct image_config *policy)
+{
+    struct create_topic c = {.name = name, .partitions = -1, .replication_factor = -1};
+    first_topic_defaults(req->parts->config, &c, policy);
+    return c;
+}
+
+bool topic_create_is_coming(const struct request *req, struct slice name, bool created)
+{
+    struct image_config policy;
+    return first_topic_is_coming(req->parts->config, req->image, name) ||
+           (created &&
+            request_gate_awaits_brokers(req, command_of(req, name, &policy).replication_factor));
+}
+
 void topic_create_default(struct request *req, struct submissions *all, const struct slice *name,
                           request_submitted *done)
 {
-    struct create_topic c = {
-        .name = *name,
-        .topic_id = rng_system_uuid(),
-        .partitions = (int32_t)config_number(req->parts->config, CONFIG_NUM_PARTITIONS),
-        .replication_factor = (int16_t)config_number(req->parts->config, CONFIG_REPLICATION_FACTOR),
-    };
+    struct image_config policy;
+    struct create_topic c = command_of(req, *name, &policy);
+    c.topic_id = rng_system_uuid();
     if (offsets_topic_is_meant(req->image, *name)) {
         c.partitions = OFFSETS_TOPIC_PARTITIONS;
         c.replication_factor = offsets_topic_replicas(req->image);

@@ -1,48 +1,24 @@
-"""A node that is still loading its logs after a crash answers requests, but serves no records.
-
-One partition folder blocks the loading for as long as a test needs: its partition.metadata is a
-named pipe without a writer, which acts as an infinitely slow disk.
-"""
+"""A node that is still loading its logs after a crash answers requests, but serves no records."""
 import contextlib
-import os
 import subprocess
 import threading
 import time
 
-from confluent_kafka import Consumer, Producer, TopicPartition
+import pytest
+from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
 from commands import BINARY
 from load import Load, check_history, read_all
 from metrics import scrape
 from millrace_cluster import SLOWER, until
-from raw import api, groups
+from raw import api, groups, wire
 from raw.records import batch
+from slow_start import held_up
 
 PARTITIONS = 8
 LEADER_NOT_AVAILABLE, NOT_LEADER, REPLICA_NOT_AVAILABLE = 5, 6, 9
 COORDINATOR_NOT_AVAILABLE = 15
 ANSWER_S = 2  # no response has to wait for a log
-
-
-@contextlib.contextmanager
-def held_up(cluster, node):
-    """Makes the stopped node block in log loading, from its next start until the context ends."""
-    pipe = cluster.data(node) / "held-up-0" / "partition.metadata"
-    pipe.parent.mkdir()
-    os.mkfifo(pipe)
-    try:
-        yield
-    finally:
-        until(lambda: release(pipe), what="the loader at the pipe")
-
-
-def release(pipe):
-    """Gives the pipe's reader an end of file. Returns False if there is no reader."""
-    try:
-        os.close(os.open(pipe, os.O_WRONLY | os.O_NONBLOCK))
-    except OSError:  # the pipe has no reader yet
-        return False
-    return True
 
 
 def start_loading(cluster, node, **env):
@@ -120,14 +96,20 @@ def test_c16_clients_of_a_single_recovering_node_wait_until_it_is_done(make_clus
     cluster.kill(1)
     with held_up(cluster, 1):
         start_loading(cluster, 1)
-        seen = cluster.metadata(1, [topic])
-        assert (seen.brokers, seen.controller) == ({1: cluster.address(1)}, -1)
-        assert [(p.error, p.leader) for p in seen.topics[0].partitions.values()] == [
-            (LEADER_NOT_AVAILABLE, -1)]
+        waiting = cluster.connect(1)
+        asked = waiting.send(wire.FIND_COORDINATOR, 0, wire.Writer().string("any").done())
+        with cluster.connect(1, timeout_s=ANSWER_S) as conn:
+            assert api.api_versions(conn, 3, name="millrace-cli").error == 0  # it does not wait
+            seen = api.metadata(conn, [topic], 9)
+            assert (seen.brokers, seen.controller) == ({1: cluster.address(1)}, -1)
+            assert [(p.error, p.leader) for p in seen.topics[0].partitions.values()] == [
+                (LEADER_NOT_AVAILABLE, -1)]
+            assert groups.find_coordinator(conn, "any").error == COORDINATOR_NOT_AVAILABLE
         with cluster.connect(1, timeout_s=ANSWER_S) as conn:
             refuses_data(conn, topic)
-            assert groups.find_coordinator(conn, "any").error == COORDINATOR_NOT_AVAILABLE
         delivered = deliver(cluster.bootstrap(), topic, b"after")
+    with waiting:
+        assert waiting.receive(wire.FIND_COORDINATOR, 0, asked).i16() == 0
     assert delivered()
     assert consume(cluster.bootstrap(), topic, 2) == [b"before", b"after"]
 
@@ -161,8 +143,8 @@ def test_c16_consumer_goes_on_after_a_time_in_which_no_broker_served(make_cluste
         cluster.kill(1)
         with held_up(cluster, 1):
             start_loading(cluster, 1)
-            seen = consumer.list_topics(topic, 20 * SLOWER)
-            assert set(seen.brokers) == {1} and seen.topics[topic].partitions[0].leader == -1
+            with pytest.raises(KafkaException):  # its request waits, and times out
+                consumer.list_topics(topic, 1)
         until(lambda: cluster.active(1) == {1}, what="the end of the recovery")
         gets(b"after")
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "broker/core/cluster/first_topics.h"
+#include "broker/core/cluster/gathering.h"
 #include "broker/core/config/first_topics.h"
 
 /* Returns the next step for one entry of create.topics, such as "a:2:1:compact". */
@@ -114,6 +115,50 @@ static void topic_that_was_deleted_stays_deleted(void **state)
     kit_deinit(&k);
 }
 
+static bool differs(const struct image *img, const char *entry)
+{
+    struct slice list = slice_from_text(entry);
+    struct first_topic topic;
+    assert_int_equal(first_topic_next(&list, &topic), 1);
+    return first_topic_differs(img, &topic);
+}
+
+static void only_what_the_list_names_can_differ(void **state)
+{
+    struct kit k;
+    (void)state;
+    kit_init(&k);
+    kit_level(&k, LEVEL_NOW);
+    kit_brokers(&k, 2);
+    assert_int_equal(kit_topic(&k, "a", 3, 2), ERR_NONE);
+    assert_false(differs(kit_image(&k), "a"));
+    assert_false(differs(kit_image(&k), "a:3:2:delete"));
+    assert_false(differs(kit_image(&k), "missing:1:1"));
+    assert_true(differs(kit_image(&k), "a:4"));
+    assert_true(differs(kit_image(&k), "a::1"));
+    assert_true(differs(kit_image(&k), "a:::compact,delete"));
+    kit_deinit(&k);
+}
+
+static void only_a_cluster_without_topics_awaits_brokers_that_never_came(void **state)
+{
+    struct kit k;
+    (void)state;
+    kit_init(&k);
+    kit_level(&k, LEVEL_NOW);
+    assert_int_equal(gathering_judge(NULL, 3), CLUSTER_NOBODY_SERVES);
+    assert_int_equal(gathering_judge(kit_image(&k), 3), CLUSTER_NOBODY_SERVES);
+    kit_brokers(&k, 2);
+    assert_int_equal(gathering_judge(kit_image(&k), 3), CLUSTER_GATHERS);
+    assert_int_equal(gathering_judge(kit_image(&k), 2), CLUSTER_STARTED);
+    assert_true(gathering_lacks(kit_image(&k), 3, 3));
+    assert_false(gathering_lacks(kit_image(&k), 3, 2));
+    assert_false(gathering_lacks(kit_image(&k), 3, 4));
+    assert_int_equal(kit_topic(&k, "a", 1, 1), ERR_NONE);
+    assert_int_equal(gathering_judge(kit_image(&k), 3), CLUSTER_STARTED);
+    kit_deinit(&k);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -122,6 +167,8 @@ int main(void)
         cmocka_unit_test(what_is_no_topic_stops_the_start),
         cmocka_unit_test(topic_is_created_when_there_are_enough_brokers),
         cmocka_unit_test(topic_that_was_deleted_stays_deleted),
+        cmocka_unit_test(only_what_the_list_names_can_differ),
+        cmocka_unit_test(only_a_cluster_without_topics_awaits_brokers_that_never_came),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,0 +1,33 @@
+/*
+ * While a cluster starts, its metadata is true only for a moment: brokers are missing, and so are
+ * leaders and the topics of `create.topics`. Clients would take many answers from it for final. So
+ * a node that starts lets their requests wait until the brokers have gathered (request_gate.h).
+ *
+ *   no broker serves -> some do, and others are awaited -> the node has started
+ *   without a limit     for GATHERING_MS at most
+ *
+ * A node that starts beside a cluster that serves awaits nobody. All functions are pure.
+ */
+#pragma once
+
+#include "broker/core/config/config.h"
+#include "broker/self.h"
+#include "coord/image/image.h"
+
+/* Brokers that start together are rarely further apart. A broker that never comes costs the clients
+ * this time. */
+#define GATHERING_MS 3000
+
+/* So long after its start, a node does not refuse a topic for lack of expected brokers. Together
+ * with GATHERING_MS it is below the 30 s after which clients give a request up. */
+#define GATHERING_LATE_MS 20000
+
+/* The number of brokers that the voters and the settings suggest. */
+int gathering_expected(const struct config *c, int voters_count);
+
+/* How far the cluster is. `img` has the registration of this process, or is NULL. */
+enum cluster_start gathering_judge(const struct image *img, int expected);
+
+/* Returns true if a topic with so many replicas needs a broker that is expected, and has not
+ * registered yet. */
+bool gathering_lacks(const struct image *img, int expected, int replicas);

@@ -1,0 +1,112 @@
+/* Decides which requests wait, and runs them afterwards. */
+#include "broker/core/requests/request_gate.h"
+
+#include "broker/core/cluster/gathering.h"
+#include "broker/core/requests/dispatch.h"
+#include "broker/core/requests/server.h"
+#include "coord/quorum/quorum.h"
+#include "proto/base/clock.h"
+
+#define WAIT_MS_MAX 10000 /* shorter than the clients' timeouts */
+#define LOOK_MS     20
+
+static bool is_among(int16_t key, const int16_t *keys, size_t count)
+{
+    FOR_EACH (known, keys, count)
+        if (*known == key)
+            return true;
+    return false;
+}
+
+/* --- The lease --- */
+
+/* Offset commits do not wait, because they could overtake each other. */
+static bool needs_lease(int16_t key)
+{
+    static const int16_t KEYS[] = {API_JOIN_GROUP,
+                                   API_SYNC_GROUP,
+                                   API_HEARTBEAT,
+                                   API_LEAVE_GROUP,
+                                   API_DESCRIBE_GROUPS,
+                                   API_DELETE_GROUPS,
+                                   API_OFFSET_DELETE,
+                                   API_STREAMS_GROUP_HEARTBEAT,
+                                   API_STREAMS_GROUP_DESCRIBE,
+                                   API_CONSUMER_GROUP_HEARTBEAT,
+                                   API_CONSUMER_GROUP_DESCRIBE};
+    return is_among(key, KEYS, ARRAY_COUNT(KEYS));
+}
+
+static void lease_await(struct request *req)
+{
+    thread_assert(&NET);
+    int64_t session_ms = config_number(req->parts->config, CONFIG_SESSION_TIMEOUT_MS);
+    if (needs_lease(req->header.api_key) &&
+        self_lease_may_return(req->parts->self, MIN(session_ms, (int64_t)WAIT_MS_MAX)))
+        request_when_any(req, LOOK_MS, lease_await);
+    else
+        handler_run(req);
+}
+
+/* --- The start --- */
+
+/* Brokers send some of these to each other. The CONTROLLER port and the console are for nodes and
+ * operators. */
+static bool never_waits(const struct request *req) ON(NET)
+{
+    static const int16_t KEYS[] = {API_PRODUCE,           API_FETCH,
+                                   API_LIST_OFFSETS,      API_OFFSET_FOR_LEADER_EPOCH,
+                                   API_DESCRIBE_LOG_DIRS, API_ALTER_REPLICA_LOG_DIRS,
+                                   API_SASL_HANDSHAKE,    API_SASL_AUTHENTICATE};
+    return is_among(req->header.api_key, KEYS, ARRAY_COUNT(KEYS)) ||
+           req->handler->flags != HANDLER_PUBLIC || req->conn->proxy != NULL ||
+           listener_is_controller(req->conn->listener);
+}
+
+/* Loading the logs can take minutes, and `doctor` has to be able to say so. */
+static bool awaits_start(const struct request *req) ON(NET)
+{
+    enum cluster_start start = atomic_load(&req->parts->self->cluster_start);
+    if (start != CLUSTER_NOBODY_SERVES)
+        return start == CLUSTER_GATHERS;
+    return strcmp(req->conn->software_name, "millrace-cli") != 0 ||
+           handler_administers(req->handler);
+}
+
+static void start_look(struct request *req);
+
+static bool earlier_awaits_start(const struct request *req) ON(NET)
+{
+    for (struct list *l = req->link.prev; l != &req->conn->requests; l = l->prev)
+        if (CONTAINER_OF(l, struct request, link)->ready == start_look)
+            return true;
+    return false;
+}
+
+static void start_look(struct request *req)
+{
+    thread_assert(&NET);
+    image_unref(req->image);
+    req->image = quorum_image(req->parts->quorum);
+    request_gate_pass(req);
+}
+
+void request_gate_pass(struct request *req)
+{
+    if (!never_waits(req) && (awaits_start(req) || earlier_awaits_start(req)))
+        request_when_any(req, LOOK_MS, start_look);
+    else
+        lease_await(req);
+}
+
+bool request_gate_awaits_brokers(const struct request *req, int replicas)
+{
+    struct quorum_status status;
+    int64_t started_ms = atomic_load(&req->parts->self->started_ms);
+    if (req->image == NULL ||
+        (started_ms != 0 && clock_monotonic_ms() - started_ms >= GATHERING_LATE_MS))
+        return false;
+    quorum_status(req->parts->quorum, &status);
+    return gathering_lacks(req->image, gathering_expected(req->parts->config, status.voters_count),
+                           replicas);
+}
