@@ -91,6 +91,14 @@ int run_topic_create(struct cluster *c, const struct args *a)
     return status;
 }
 
+/* Brokers refuse the present number with the same error as a lower one. */
+static bool has_grown(struct cluster *c, struct create_partitions_topic *topic)
+{
+    struct metadata_response m;
+    return cluster_topics(c, &topic->name, 1, &m) == STATUS_DONE && m.topics_count == 1 &&
+           m.topics->partitions_count == topic->count;
+}
+
 int run_topic_grow(struct cluster *c, const struct args *a)
 {
     struct create_partitions_topic topic = {.name = slice_from_text(a->words.items[0]),
@@ -106,6 +114,9 @@ int run_topic_grow(struct cluster *c, const struct args *a)
         return say(STATUS_USAGE, "a topic has at least one partition");
     int status = cluster_ask(c, NULL, API_CREATE_PARTITIONS, INT16_MAX, &in, &out);
     for (int i = 0; status == STATUS_DONE && i < out.results_count; i++) {
+        if (out.results[i].error_code == ERR_INVALID_PARTITIONS && has_grown(c, &topic))
+            return say(STATUS_DONE, SLICE_FMT " has %d partition%s already. There is nothing to do",
+                       SLICE_ARG(topic.name), topic.count, topic.count == 1 ? "" : "s");
         if (out.results[i].error_code != ERR_NONE)
             return say_refused(out.results[i].error_code, out.results[i].error_message,
                                "topic " SLICE_FMT, SLICE_ARG(topic.name));

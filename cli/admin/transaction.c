@@ -302,8 +302,12 @@ int run_transaction_abort(struct cluster *c, const struct args *a)
     int status = transaction_describe(c, slice_from_text(id), &coordinator, &s);
     if (status != STATUS_DONE)
         return status;
+    /* Only a commit is the opposite of what was asked for. */
+    bool committed = slice_equals_text(s->transaction_state, "PrepareCommit") ||
+                     slice_equals_text(s->transaction_state, "CompleteCommit");
     if (!slice_equals_text(s->transaction_state, "Ongoing"))
-        return say(STATUS_REFUSED, "%s has no open transaction: its state is " SLICE_FMT, id,
+        return say(committed ? STATUS_REFUSED : STATUS_DONE,
+                   "%s has no open transaction: its state is " SLICE_FMT, id,
                    SLICE_ARG(s->transaction_state));
     status = confirm(a, "Abort the transaction of %s, and fence its producer?", id);
     if (status == STATUS_DONE)

@@ -70,7 +70,7 @@ int run_cluster_upgrade(struct cluster *c, const struct args *a)
     if (status != STATUS_DONE)
         return status;
     int64_t wanted = l.highest;
-    status = arg_number(a, "to", l.now, l.highest, &wanted);
+    status = arg_number(a, "to", 1, l.highest, &wanted);
     if (status != STATUS_DONE)
         return status;
     if (wanted <= l.now) {

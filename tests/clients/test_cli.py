@@ -58,7 +58,7 @@ def test_a_topic_from_its_creation_to_its_end(cli, target):
     assert "TOPIC_ALREADY_EXISTS" in cli("topic", "create", name, status=REFUSED)
     cli("topic", "create", name, "--if-not-exists")
     cli("topic", "grow", name, 3)
-    assert "INVALID_PARTITIONS" in cli("topic", "grow", name, 3, status=REFUSED)
+    assert "INVALID_PARTITIONS" in cli("topic", "grow", name, 2, status=REFUSED)
     target.at_once(lambda: objects(cli("topic", "list", name, "--json"))[0]["partitions"] == 3)
     assert "--yes" in cli("topic", "delete", name, status=USAGE)
     cli("topic", "delete", name, "--yes")

@@ -150,7 +150,7 @@ def test_an_open_transaction_is_shown_and_aborted(cli, target, bootstrap):
     until(lambda: cli("consume", topic, "-e") == b"after\n")
     with pytest.raises(KafkaException, match="(?i)fenced"):
         producer.commit_transaction(60)
-    assert "no open transaction" in cli("transaction", "abort", name, "-y", status=REFUSED)
+    cli("transaction", "abort", name, "-y")
     assert "ID_NOT_FOUND" in cli("transaction", "describe", name + "x", status=REFUSED)
     assert "not a state" in cli("transaction", "list", "--state", "open", status=USAGE)
 

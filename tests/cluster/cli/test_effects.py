@@ -4,7 +4,7 @@ import shlex
 import subprocess
 
 import pytest
-from confluent_kafka import Consumer
+from confluent_kafka import Consumer, Producer
 
 from commands import BINARY
 from millrace_cluster import SLOWER, until
@@ -200,6 +200,41 @@ def test_a_dry_run_knows_that_a_copy_cannot_be_emptied(run, shared_nodes, make_c
     here.await_isr("orders", 1)
     for how in "--yes", "--dry-run":
         assert "POLICY_VIOLATION" in run(f"topic empty orders {how}", status=1, at=here).stderr
+
+
+@pytest.mark.parametrize("line", [
+    "cluster upgrade -y", "cluster upgrade --to 4 -y", "cluster upgrade --to 1 --dry-run",
+    "cluster voters 3", "cluster drain 3 --cancel", "topic grow again 2", "topic empty again -y",
+    "topic set again retention.ms=5000", "config unset topic again retention.ms",
+    "move start again --to 1,2,3 --wait -y", "move cancel -y", "leader elect again",
+    "group reset again -t again --to end -y", "acl allow again read -t again",
+    "quota unset producer_byte_rate --for-user again"])
+def test_a_command_whose_goal_is_reached_ends_well(run, line):
+    run("topic create again -p 1 -r 3 --if-not-exists")
+    run(line)
+    run(line)
+
+
+def test_a_drain_and_the_steps_of_a_mirror_can_be_repeated(run, shared_nodes, make_cluster):
+    here = make_cluster(2)
+    run(f"mirror create old --source {shared_nodes.address(1)} --without acls --topics orders -r 1",
+        at=here)
+    until(lambda: "orders" in run("topic list -n", at=here).stdout)
+    for line in ("mirror pause old", "mirror resume old", "mirror promote old -y",
+                 "cluster drain 2"):
+        run(line, at=here)
+        run(line, at=here)
+
+
+def test_only_a_commit_is_the_opposite_of_an_abort(run, shared_nodes):
+    producer = Producer({"bootstrap.servers": shared_nodes.address(1), "transactional.id": "t"})
+    producer.init_transactions(30 * SLOWER)
+    for end, status in (producer.abort_transaction, 0), (producer.commit_transaction, 1):
+        producer.begin_transaction()
+        producer.produce("jobs", "x")
+        producer.flush(30 * SLOWER)
+        end(30 * SLOWER)
+        assert "no open transaction" in run("transaction abort t -y", status=status).stderr
 
 
 def test_a_reset_takes_one_new_position(run):
