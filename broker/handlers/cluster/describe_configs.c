@@ -2,6 +2,7 @@
  * metrics. */
 #include <stdio.h>
 
+#include "broker/core/config/broker_layers.h"
 #include "broker/core/config/config_foreign.h"
 #include "broker/core/config/first_topics.h"
 #include "broker/core/config/topic_settings.h"
@@ -35,6 +36,11 @@ static int synonyms_count(const struct topic_config *config,
     return own_default ? count - 1 : count;
 }
 
+static struct slice layer_name(const struct topic_config_layer *layer)
+{
+    return slice_of(layer->name, layer->name_size);
+}
+
 static void layers_fill(struct request *req, const struct topic_config_layer *layers, int count,
                         struct describe_configs_config *o)
 {
@@ -45,11 +51,16 @@ static void layers_fill(struct request *req, const struct topic_config_layer *la
     o->synonyms = describe_configs_synonym_array(&req->arena, count);
     o->synonyms_count = count;
     for (int i = 0; i < count; i++) {
-        o->synonyms[i].name =
-            arena_copy(&req->arena, slice_of(layers[i].name, layers[i].name_size));
+        o->synonyms[i].name = arena_copy(&req->arena, layer_name(&layers[i]));
         o->synonyms[i].value = arena_copy(&req->arena, layers[i].value);
         o->synonyms[i].source = (int8_t)layers[i].source;
     }
+}
+
+static struct slice server_name(const struct topic_config *tc)
+{
+    const char *names = tc->server_names != NULL ? tc->server_names : "";
+    return slice_of(names, strcspn(names, " *"));
 }
 
 static void config_fill(struct request *req, const struct topic_config *config,
@@ -64,6 +75,9 @@ static void config_fill(struct request *req, const struct topic_config *config,
     if (all->include_documentation)
         o->documentation = slice_from_text(config->documentation);
     layers_fill(req, layers, synonyms_count(config, layers, count), o);
+    /* A topic's layers are all in milliseconds, but a synonym has the unit of its name. */
+    FOR_EACH (it, o->synonyms, o->synonyms_count)
+        it->value = broker_value_convert(it->value, server_name(config), it->name, &req->arena);
 }
 
 static void topic_fill(struct request *req, const struct image_topic *topic,
@@ -102,51 +116,74 @@ static void resource_fill(struct request *req, const struct describe_configs_res
 
 /* --- A broker's settings --- */
 
-static void layer_add(struct topic_config_layer *layers, int *count, struct slice name,
-                      struct slice value, enum config_source source)
+static int layers_of_broker(struct request *req, struct slice name, struct slice initial,
+                            struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX])
 {
-    if (slice_is_null(value) && source != CONFIG_SOURCE_DEFAULT)
-        return;
-    layers[(*count)++] = (struct topic_config_layer){
-        .name = (const char *)name.data, .name_size = name.size, .value = value, .source = source};
+    return broker_layers(&req->node->config, config_is_only_stored(name) ? NULL : req->image, name,
+                         initial, layers);
 }
 
-/* Fills in the values by precedence: dynamic, static, default. */
-static int broker_layers(struct request *req, struct slice name, struct slice initial,
-                         struct topic_config_layer layers[4])
+/* The value is the one in force, in the unit of `name`. Kafka leaves log.retention.ms null while
+ * log.retention.hours decides, and names 168 hours while log.retention.ms does. */
+static void broker_entry_fill(struct request *req, struct slice name, int8_t type,
+                              struct topic_config_layer *layers, int count,
+                              struct describe_configs_config *o)
 {
-    const struct image *img = req->image;
-    char text[128];
-    snprintf(text, sizeof(text), SLICE_FMT, SLICE_ARG(name));
-    int count = 0;
-    if (img != NULL && !config_is_only_stored(name)) {
-        struct slice own = image_broker_config(img, req->node->self.id, name);
-        layer_add(layers, &count, name, own, CONFIG_SOURCE_DYNAMIC_BROKER);
-        for (int i = 0; i < img->broker_configs_count; i++)
-            if (slice_equal(img->broker_configs[i].name, name))
-                layer_add(layers, &count, name, img->broker_configs[i].value,
-                          CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER);
-    }
-    layer_add(layers, &count, name, config_set_text(&req->node->config, text),
-              CONFIG_SOURCE_STATIC_BROKER);
-    layer_add(layers, &count, name, initial, CONFIG_SOURCE_DEFAULT);
-    return count;
+    o->is_sensitive = type == CONFIG_PASSWORD;
+    for (int i = 0; o->is_sensitive && i < count; i++)
+        layers[i].value = SLICE_NULL;
+    o->name = name;
+    o->value = broker_value_convert(layers[0].value, layer_name(&layers[0]), name, &req->arena);
+    o->read_only = !config_is_dynamic(name);
+    o->config_source = (int8_t)layers[0].source;
+    o->config_type = type;
+    layers_fill(req, layers, count, o);
 }
 
 static void broker_one_fill(struct request *req, struct slice name, struct slice initial,
                             int8_t type, struct describe_configs_config *o)
 {
-    struct topic_config_layer layers[4];
-    int count = broker_layers(req, name, initial, layers);
-    o->is_sensitive = type == CONFIG_PASSWORD;
-    for (int i = 0; o->is_sensitive && i < count; i++)
-        layers[i].value = SLICE_NULL;
-    o->name = name;
-    o->value = arena_copy(&req->arena, layers[0].value);
-    o->read_only = !config_is_dynamic(name);
-    o->config_source = (int8_t)layers[0].source;
-    o->config_type = type;
-    layers_fill(req, layers, count, o);
+    struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX];
+    int count = layers_of_broker(req, name, initial, layers);
+    broker_entry_fill(req, name, type, layers, count, o);
+}
+
+/* Adds a further name of a setting if the value in force has it, or if it is asked for. Otherwise
+ * tools that list what was changed would show one change three times. */
+static void synonyms_fill(struct request *req, const struct describe_configs_resource *in,
+                          struct describe_configs_result *o)
+{
+    struct broker_synonym it;
+    for (int at = 0; broker_synonym_next(&at, &it);) {
+        struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX];
+        struct slice initial = config_initial_text(&req->node->config, it.key, &req->arena);
+        int count = layers_of_broker(req, it.name, initial, layers);
+        if (in->configuration_keys_count > 0 ? asked_for(in, it.name)
+                                             : slice_equal(layer_name(&layers[0]), it.name))
+            broker_entry_fill(req, it.name, (int8_t)it.type, layers, count,
+                              &o->configs[o->configs_count++]);
+    }
+}
+
+/* Adds the settings that single listeners have in the file. Stored ones have no effect. */
+static void overrides_fill(struct request *req, const struct describe_configs_resource *in,
+                           struct describe_configs_result *o)
+{
+    const struct config *config = &req->node->config;
+    FOR_EACH (it, config->overrides.items, config->overrides.count) {
+        struct slice name =
+            arena_printf(&req->arena, "listener.name.%s.%s%s%s", it->listener, it->mechanism,
+                         *it->mechanism != '\0' ? "." : "", config_name(it->key));
+        struct topic_config_layer layer = {.name = (const char *)name.data,
+                                           .name_size = name.size,
+                                           .value = slice_from_text(it->text),
+                                           .source = CONFIG_SOURCE_STATIC_BROKER};
+        if (!asked_for(in, name))
+            continue;
+        struct describe_configs_config *c = &o->configs[o->configs_count++];
+        broker_entry_fill(req, name, (int8_t)config_type(it->key), &layer, 1, c);
+        c->read_only = true;
+    }
 }
 
 /* Kafka calls lists of pairs strings. */
@@ -164,8 +201,8 @@ static void foreign_fill(struct request *req, const struct describe_configs_reso
     for (int i = 0; i < config_foreign_count; i++) {
         const struct topic_config *config = &config_foreign[i];
         struct slice name = slice_from_text(config->name);
-        struct topic_config_layer layers[4];
-        if (!asked_for(in, name) || broker_layers(req, name, SLICE_NULL, layers) == 1)
+        struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX];
+        if (!asked_for(in, name) || layers_of_broker(req, name, SLICE_NULL, layers) == 1)
             continue;
         struct describe_configs_config *c = &o->configs[o->configs_count++];
         broker_one_fill(req, name, slice_from_text(config->default_value), (int8_t)config->type, c);
@@ -180,18 +217,14 @@ static bool is_inherited_only(struct slice name)
     return name.size > 0 && !config_is_known(name);
 }
 
-static struct slice server_name(const struct topic_config *tc)
-{
-    const char *names = tc->server_names != NULL ? tc->server_names : "";
-    return slice_of(names, strcspn(names, " *"));
-}
-
 static void broker_fill(struct request *req, const struct describe_configs_resource *in,
                         struct describe_configs_result *o)
 {
     struct arena *arena = &req->arena;
-    o->configs = describe_configs_config_array(arena, CONFIG_COUNT + topic_configs_count +
-                                                          config_foreign_count);
+    /* There are fewer further names than keys. */
+    o->configs = describe_configs_config_array(
+        arena, 2 * CONFIG_COUNT + topic_configs_count + config_foreign_count +
+                   (int32_t)req->node->config.overrides.count);
     for (int i = 0; i < CONFIG_COUNT; i++) {
         enum config_key key = (enum config_key)i;
         struct slice name = slice_from_text(config_name(key));
@@ -205,6 +238,8 @@ static void broker_fill(struct request *req, const struct describe_configs_resou
             broker_one_fill(req, name, slice_from_text(topic_configs[i].default_value),
                             (int8_t)topic_configs[i].type, &o->configs[o->configs_count++]);
     }
+    synonyms_fill(req, in, o);
+    overrides_fill(req, in, o);
     foreign_fill(req, in, o);
 }
 

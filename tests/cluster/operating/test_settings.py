@@ -2,12 +2,13 @@
 import collections
 import pathlib
 import random
+import re
 import time
 
 import pytest
 
 from messages import ask
-from millrace_cluster import until
+from millrace_cluster import ROOT, until
 from raw import api, wire
 from raw.records import batch
 
@@ -208,3 +209,45 @@ def test_idle_producers_are_forgotten_after_the_time_that_was_set_last(make_clus
         assert len(producers()) == 1
         assert alter_on(conn, SET, "1", "", "producer.id.expiration.ms") == 0
         assert until(lambda: not producers(), what="it forgotten")
+
+
+OF_BROKER, IN_FILE = 2, 4
+
+
+def described(conn, kind, name, *keys):
+    """Returns the value, the source and the synonyms of each setting."""
+    answer = ask(conn, "DescribeConfigs", 4, include_synonyms=True, resources=[
+        {"resource_type": kind, "resource_name": name, "configuration_keys": keys or None}])
+    return {c["name"]: (c["value"], c["config_source"],
+                        [(s["name"], s["value"]) for s in c["synonyms"]])
+            for c in answer["results"][0]["configs"]}
+
+
+def test_a_setting_is_reported_as_it_is_in_effect_under_each_of_its_names(make_cluster):
+    table = (ROOT / "broker/core/config/config.def").read_text()
+    units = {name: (re.search(rf'\({key}, "(.*?)"', table)[1], int(unit))
+             for key, name, unit in re.findall(r'(?m)^ALSO\((\w+), "(log\.[rf].*)", (\d+)', table)}
+    del units["log.retention.minutes"]  # it would hide the hours
+    own = "listener.name.plaintext"
+    cluster = make_cluster(1, **dict.fromkeys(units, 72), **{
+        f"{own}.connections.max.reauth.ms": 5, f"{own}.ssl.key.password": "hidden"})
+    topic, week = cluster.create_topic("inherits", replicas=1), ("log.retention.ms", "604800000")
+    with cluster.connect(1) as conn:
+        broker = described(conn, BROKER, "1")
+        assert len(units) >= 4
+        for name, (first, unit) in units.items():
+            assert broker[name][:2] == ("72", IN_FILE)
+            assert broker[first][:2] == (str(72 * unit), IN_FILE)
+            assert broker[first][2][0] == (name, "72")
+        assert broker[f"{own}.connections.max.reauth.ms"][:2] == ("5", IN_FILE)
+        assert broker[f"{own}.ssl.key.password"][0] is None and "hidden" not in str(broker)
+        hours = "log.retention.hours", "72"
+        assert described(conn, TOPIC, topic)["retention.ms"] == (
+            "259200000", IN_FILE, [hours, week])
+
+        assert alter_on(conn, SET, "1800000", "1", "log.retention.ms") == 0
+        synonyms = [("log.retention.ms", "1800000"), hours, week]
+        assert "log.retention.hours" not in described(conn, BROKER, "1")
+        assert described(conn, BROKER, "1", "log.retention.minutes", "log.retention.hours") == {
+            "log.retention.minutes": ("30", OF_BROKER, synonyms),
+            "log.retention.hours": (None, OF_BROKER, synonyms)}
