@@ -71,6 +71,22 @@ static int handshake_take(struct sasl_client *s, const struct sasl_handshake_res
     return send_message(s);
 }
 
+/* kcat drops blanks at the end of a line, a shell drops quotes, and people expect a comment to end
+ * a value. Here all of them count, which nobody sees in a refusal. */
+static void password_form_name(const char *password, struct buffer *why)
+{
+    struct slice text = slice_from_text(password);
+    const char *form = NULL;
+    if (slice_trim(text).size < text.size)
+        form = "begins or ends with a blank, which counts";
+    else if (text.size >= 2 && strchr("\"'", password[0]) && password[text.size - 1] == password[0])
+        form = "is in quotes, which count";
+    else if (strstr(password, " #") != NULL || strstr(password, "\t#") != NULL)
+        form = "seems to end in a comment, which counts";
+    if (form != NULL)
+        buffer_printf(why, ". The password %s as a part of it", form);
+}
+
 int sasl_client_take(struct sasl_client *s, const union sasl_answer *answer, struct buffer *why)
 {
     const struct sasl_authenticate_response *out = &answer->authenticate;
@@ -79,6 +95,8 @@ int sasl_client_take(struct sasl_client *s, const union sasl_answer *answer, str
     if (out->error_code != ERR_NONE) {
         buffer_printf(why, "%s: " SLICE_FMT, error_name(out->error_code),
                       SLICE_ARG(out->error_message));
+        if (out->error_code == ERR_SASL_AUTHENTICATION_FAILED && !is_bearer(s))
+            password_form_name(s->password, why);
         return -EACCES;
     }
     if (is_bearer(s) && out->auth_bytes.size > 0) { /* as RFC 7628 and Kafka refuse */

@@ -359,6 +359,9 @@ SETTINGS = {
     "ssl.key.location=<dir>/missing": "ssl.key.location=.*missing: No such file",
     "ssl.key.location=<dir>/server.key": "does not belong to the key",
     "sasl.password=pä": "login",
+    "sasl.password=pä  ": "ends with a blank",
+    'sasl.password="pä "': "is in quotes",
+    "sasl.password=pä # of ann": "end in a comment",
     "sasl.mechanism=GSSAPI": "GSSAPI is not supported",
     "security.protocol=TLS": "TLS is not known",
 }
