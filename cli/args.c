@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/habits.h"
 #include "cli/output/say.h"
 
 const struct option GLOBAL_OPTIONS[] = {
@@ -70,8 +71,11 @@ static const struct option *find(const struct cli_command *command, char letter,
 static int unknown(const struct cli_command *command, const char *what, const char *word)
 {
     /* What stands behind "=" may be a password. */
-    return say(STATUS_USAGE, "%s %.*s. See millrace %s%s%s --help", what, (int)strcspn(word, "="),
-               word, command->noun, command->verb != NULL ? " " : "",
+    struct slice name = slice_of(word, strcspn(word, "="));
+    const char *advice = habit_of_option(command, name);
+    return say(STATUS_USAGE, "%s " SLICE_FMT ". %s%sSee millrace %s%s%s --help", what,
+               SLICE_ARG(name), advice != NULL ? advice : "", advice != NULL ? ". " : "",
+               command->noun, command->verb != NULL ? " " : "",
                command->verb != NULL ? command->verb : "");
 }
 
@@ -102,8 +106,9 @@ static int option_read(struct args *a, char **words, int count, int *i)
     }
     for (const char *at = word + 1; *at != '\0'; at++) {
         const struct option *option = find(a->command, *at, NULL, 0);
-        if (option == NULL)
-            return unknown(a->command, "unknown option", word);
+        if (option == NULL) /* a byte above 127 is only a part of a letter */
+            return unknown(a->command, "unknown option",
+                           (unsigned char)*at < 128 ? (char[]){'-', *at, '\0'} : word);
         if (option->value == NULL) {
             keep(a, option, "");
             continue;

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "cli/commands.h"
+#include "cli/habits.h"
 #include "cli/help.h"
 #include "cli/no_effect.h"
 
@@ -81,7 +82,9 @@ int settings_gather(struct settings *s, const struct args *a)
     const char *profile = arg(a, "profile"), *value;
     int status = STATUS_DONE;
     size_t at = 0;
-    if (profile == NULL)
+    /* A new profile has only what the command line names, and keeps each ${…} as it is. */
+    bool saves = a->command->run == run_profile_create;
+    if (profile == NULL && !saves)
         profile = getenv("MILLRACE_PROFILE");
     if (profile != NULL && *profile != '\0')
         status = settings_read_profile(s, profile);
@@ -93,7 +96,7 @@ int settings_gather(struct settings *s, const struct args *a)
     for (size_t i = 0; i < ARRAY_COUNT(SHORT_FORMS); i++)
         if ((value = arg(a, SHORT_FORMS[i][0])) != NULL)
             settings_put(s, SHORT_FORMS[i][1], value);
-    if (status == STATUS_DONE)
+    if (status == STATUS_DONE && !saves)
         status = settings_check(s);
     protocol_choose(s, a);
     return status;
@@ -118,6 +121,7 @@ static void options_warn(const struct args *a)
     }
     no_effect_warn(a->command->noun, buffer_slice(&given));
     buffer_deinit(&given);
+    habits_warn(a);
 }
 
 static int client_prepare(struct cluster *c, const struct args *a)
@@ -161,8 +165,15 @@ static int no_command(int argc, char **argv)
             known = true;
             on_node = on_node || it->kind == ON_NODE;
         }
-    if (!known && asked)
+    struct slice typed;
+    const char *advice = habit_of_command(argv + 1, argc - 1, &typed);
+    if (!known && asked && (advice == NULL || argv[1][0] == '-'))
         return help_overview(stdout);
+    if (advice != NULL) /* with the status that the other ways below have */
+        return say(asked && (on_node || !known) ? STATUS_DONE
+                   : known && !on_node          ? STATUS_USAGE
+                                                : STATUS_REFUSED,
+                   "\"" SLICE_FMT "\" is not a command. %s", SLICE_ARG(typed), advice);
     if (!known)
         return say(STATUS_REFUSED, "\"%.*s\" is not a command. See millrace --help",
                    (int)strcspn(argv[1], "="), argv[1]);

@@ -96,6 +96,8 @@ static const struct option TOPIC_PURGE[] = {
     {'y', "yes", NULL, "do not ask for confirmation"},
     {0}};
 static const struct option TOPIC_EMPTY[] = {
+    {0, "before", "WHERE", "only records before OFFSET, -COUNT (before the end) or @TIME"},
+    {'p', "partition", "NUMBER", "only this partition"},
     {0, "dry-run", NULL, "only count the records, by their offsets"},
     {'y', "yes", NULL, "do not ask for confirmation"},
     {0}};
@@ -439,8 +441,8 @@ const struct cli_command COMMAND_TABLE[] = {
     {"topic", "restore", "NAME URL", 2, 2, TOPIC_RESTORE,
      "Brings a topic back from a backup, with its offsets.\nSee docs/backup.md.", run_topic_restore,
      CONNECTED},
-    {"topic", "empty", "TOPIC", 1, 1, TOPIC_EMPTY, "Deletes all records, and keeps the topic.",
-     run_topic_empty, CONNECTED},
+    {"topic", "empty", "TOPIC", 1, 1, TOPIC_EMPTY,
+     "Deletes all or old records, and keeps the topic.", run_topic_empty, CONNECTED},
     {"topic", "delete", "TOPIC ...", 1, MANY, YES, "Deletes topics with all their records.",
      run_topic_delete, CONNECTED},
     {"topic", "undelete", "NAME", 1, 1, TOPIC_UNDELETE, "Brings a deleted topic back.",
@@ -533,6 +535,10 @@ const struct cli_command COMMAND_TABLE[] = {
      "With ACLs it needs READ on the topics, and DESCRIBE on the cluster and on all transactional\n"
      "ids. --abort needs ALTER on the cluster.",
      run_transaction_hanging, CONNECTED},
+    {"profile", "create", "NAME", 1, 1, NULL,
+     "Saves the options for connecting, for --profile NAME.\n"
+     "Example: millrace profile create prod -b broker1:9093 --tls --user alice",
+     run_profile_create, LOCAL},
     {"doctor", NULL, "", 0, 0, DOCTOR, "Checks the connection and the cluster for common problems.",
      run_doctor, LOCAL},
     {"bench", NULL, "", 0, 0, BENCH,
@@ -629,7 +635,7 @@ const struct cli_command COMMAND_TABLE[] = {
     {"why", "drain", "BROKER", 1, 1, NULL, "Explains why its drain has not finished.", run_why,
      CONNECTED},
 
-    HEADING("Move here from another cluster (see docs/moving.md):"),
+    HEADING("Move here from another cluster (see docs/moving.md), back up, and restore:"),
     {"mirror", "check", "[MIRROR]", 0, 1, MIRROR_CREATE,
      "Says what a mirror would copy, and what is in the way.\n"
      "Passwords and keys for the source are in MIRROR.properties in each node's mirror.config.dir.",
@@ -670,8 +676,6 @@ const struct cli_command COMMAND_TABLE[] = {
      "Hands the writes over to this cluster's copy, and follows that.", run_mirror_turn, CONNECTED},
     {"mirror", "delete", "MIRROR", 1, 1, MIRROR_DELETE, "Deletes a mirror, and keeps its topics.",
      run_mirror_change, CONNECTED},
-
-    HEADING("Back up and restore:"),
     {"backup", "create", "URL", 1, 1, BACKUP_CREATE,
      "Saves the whole cluster to a folder or a bucket.\n"
      "URL is a path, or s3://BUCKET/PREFIX. It copies only what is new. See docs/backup.md.",

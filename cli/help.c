@@ -3,7 +3,7 @@
 
 #include "cli/commands.h"
 
-#define NOUN_COLUMN 26 /* where the explanations begin: in the overview */
+#define NOUN_COLUMN 27 /* where the explanations begin: in the overview */
 #define COLUMN      36 /* and elsewhere */
 #define WIDTH       100
 

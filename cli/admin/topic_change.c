@@ -34,7 +34,7 @@ int topic_configs_read(struct cluster *c, const struct args *a, int32_t more,
             return say(STATUS_USAGE, "\"%s\" is not a setting. Write it as key=value", pair);
         struct create_topics_config *config = &topic->configs[topic->configs_count++];
         config->name = slice_of(pair, (size_t)(equals - pair));
-        config->value = slice_from_text(equals + 1);
+        config->value = config_value_typed(c, config->name, equals + 1);
         FOR_EACH (earlier, topic->configs, topic->configs_count - 1)
             if (slice_equal(earlier->name, config->name) &&
                 !slice_equal(earlier->value, config->value))

@@ -1,7 +1,8 @@
-/* millrace topic empty: deletes the records, and keeps the topic. */
+/* millrace topic empty: deletes the records, or the old ones, and keeps the topic. */
 #include "cli/client/offsets.h"
 #include "cli/commands.h"
 #include "coord/image/acl.h"
+#include "proto/base/clock.h"
 #include "proto/base/json.h"
 
 #define TIMEOUT_MS 20000
@@ -18,6 +19,54 @@ static int offsets_sum(struct cluster *c, struct place *places, size_t count, st
                                places[i].partition);
         *sum += places[i].offset;
     }
+    return status;
+}
+
+static int before_read(const struct args *a, struct position *before)
+{
+    const char *text = arg(a, "before");
+    struct range range = {0};
+    if (range_read(text != NULL ? text : "end", clock_wall_ms(), &range) < 0 ||
+        range.to.kind != POSITION_NONE || range.from.kind == POSITION_STORED)
+        return say(STATUS_USAGE, "\"%s\" is not a position: use OFFSET, -COUNT or @TIME", text);
+    *before = range.from;
+    return STATUS_DONE;
+}
+
+/* Leaves in each place the offset before which records go, and counts them. An offset behind the
+ * end is refused: it is meant for another partition, and would delete everything in this one. */
+static int cuts_find(struct cluster *c, struct place *places, size_t count, struct position before,
+                     int64_t *records)
+{
+    int64_t firsts = 0, cuts = 0;
+    int status = offsets_sum(c, places, count, (struct position){POSITION_BEGINNING, 0}, &firsts);
+    if (status == STATUS_DONE && before.kind == POSITION_OFFSET) {
+        status =
+            offsets_sum(c, places, count, (struct position){POSITION_BEFORE_END, 0}, &(int64_t){0});
+        FOR_EACH (p, places, status == STATUS_DONE ? count : 0)
+            if (p->offset < before.value)
+                return say(STATUS_REFUSED,
+                           "nothing was deleted: partition %d ends at offset %lld. Choose one with "
+                           "--partition, or a lower offset",
+                           p->partition, (long long)p->offset);
+    }
+    if (status == STATUS_DONE)
+        status = offsets_sum(c, places, count, before, &cuts);
+    *records = cuts - firsts;
+    return status;
+}
+
+/* Keeps only the partition that --partition names. */
+static int partition_choose(const struct args *a, struct place *places, size_t *count)
+{
+    int64_t partition = -1;
+    int status = arg_number(a, "partition", 0, (int64_t)*count - 1, &partition);
+    FOR_EACH (p, places, status == STATUS_DONE ? *count : 0)
+        if (p->partition == partition) {
+            places[0] = *p;
+            *count = 1;
+            break;
+        }
     return status;
 }
 
@@ -100,9 +149,12 @@ int run_topic_empty(struct cluster *c, const struct args *a)
     struct slice name = slice_from_text(a->words.items[0]);
     struct metadata_response m;
     struct place *places;
-    int64_t firsts = 0, ends = 0;
+    struct position before = {0};
+    int64_t records = 0;
     bool dry = arg(a, "dry-run") != NULL;
-    int status = cluster_topics(c, &name, 1, &m);
+    int status = before_read(a, &before);
+    if (status == STATUS_DONE)
+        status = cluster_topics(c, &name, 1, &m);
     if (status == STATUS_DONE && dry)
         status = right_check(c, name);
     if (status == STATUS_DONE && dry)
@@ -116,15 +168,15 @@ int run_topic_empty(struct cluster *c, const struct args *a)
                            SLICE("the topic is compacted. Set cleanup.policy=compact,delete first"),
                            "topic %s", a->words.items[0]);
     size_t count = places_of(c, &m, &places);
-    status = offsets_sum(c, places, count, (struct position){POSITION_BEGINNING, 0}, &firsts);
+    status = partition_choose(a, places, &count);
     if (status == STATUS_DONE)
-        status = offsets_sum(c, places, count, (struct position){POSITION_BEFORE_END, 0}, &ends);
+        status = cuts_find(c, places, count, before, &records);
     if (status == STATUS_DONE && !dry && arg(a, "yes") == NULL &&
-        !say_confirmed("Delete %lld records of %s?", (long long)(ends - firsts), a->words.items[0]))
+        !say_confirmed("Delete %lld records of %s?", (long long)records, a->words.items[0]))
         return say(STATUS_USAGE, "nothing was deleted. Without a terminal, add --yes");
     for (size_t i = 0; i < c->nodes.count && status == STATUS_DONE && !dry; i++)
         status = delete_on(c, c->nodes.items[i].id, places, count);
     if (status == STATUS_DONE)
-        told(c, name, ends - firsts, dry);
+        told(c, name, records, dry);
     return status;
 }

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "broker/features/schema_client/remote.h"
+#include "cli/habits.h"
 #include "cli/output/say.h"
 
 /* Settings whose value is one of some words, in any letter case. Their readers take any other
@@ -113,7 +114,10 @@ int settings_put_pair(struct settings *s, const char *pair)
     if (equals == NULL || equals == pair)
         return say(STATUS_USAGE, "\"%s\" is not a setting. Write it as key=value", pair);
     char *key = slice_to_text(slice_of(pair, (size_t)(equals - pair)));
-    if (!setting_is_used(key) && !sr_setting_is_known(key))
+    const char *advice = habit_of_property(key);
+    if (advice != NULL)
+        say(STATUS_DONE, "%s has no effect here. %s", key, advice);
+    else if (!setting_is_used(key) && !sr_setting_is_known(key))
         say(STATUS_DONE, "%s has no effect here", key);
     settings_put(s, key, equals + 1);
     free(key);
@@ -125,14 +129,18 @@ int settings_read(struct settings *s, const char *path)
     return say_unread(path, settings_load(s, path));
 }
 
-int settings_read_profile(struct settings *s, const char *name)
+void settings_profile_path(const char *name, char *path, size_t size)
 {
     const char *base = getenv("XDG_CONFIG_HOME"), *home = getenv("HOME");
-    char path[4096];
     if (base != NULL && *base != '\0')
-        snprintf(path, sizeof(path), "%s/millrace/%s.properties", base, name);
+        snprintf(path, size, "%s/millrace/%s.properties", base, name);
     else
-        snprintf(path, sizeof(path), "%s/.config/millrace/%s.properties", home != NULL ? home : "",
-                 name);
+        snprintf(path, size, "%s/.config/millrace/%s.properties", home != NULL ? home : "", name);
+}
+
+int settings_read_profile(struct settings *s, const char *name)
+{
+    char path[4096];
+    settings_profile_path(name, path, sizeof(path));
     return settings_read(s, path);
 }

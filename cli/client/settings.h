@@ -9,7 +9,9 @@ int settings_put_pair(struct settings *s, const char *pair) MUST_CHECK;
 bool setting_is_used(const char *key);
 /* Reads a properties file. Returns an exit status. */
 int settings_read(struct settings *s, const char *path) MUST_CHECK;
-/* Reads ~/.config/millrace/NAME.properties. Returns an exit status. */
+/* A profile is ~/.config/millrace/NAME.properties. */
+void settings_profile_path(const char *name, char *path, size_t size);
+/* Returns an exit status. */
 int settings_read_profile(struct settings *s, const char *name) MUST_CHECK;
 /* Fills in the values of config.providers, and warns of values that are not understood. One file
  * serves many commands, so only a wrong security.protocol is refused. Returns an exit status. */

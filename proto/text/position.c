@@ -54,6 +54,11 @@ static int duration_read(const char **at, int64_t *ms)
     return 0;
 }
 
+int duration_parse(const char *text, int64_t *ms)
+{
+    return duration_read(&text, ms) == 0 && *text == '\0' ? 0 : -EINVAL;
+}
+
 /* Reads Z, +01:00 or nothing. */
 static int zone_read(const char **at, int64_t *offset_ms)
 {
