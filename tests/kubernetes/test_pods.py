@@ -114,12 +114,11 @@ def test_a_changed_setting_reaches_all_nodes(r):
 
 
 def finish_upgrade(r):
-    def level():
-        return r.millrace("cluster", "upgrade", "--dry-run")
+    """The last release may have today's level already."""
     r.settle()
-    before = level()
     follow_manual(r, "cluster upgrade")
-    until("the level is raised", lambda: level() != before)
+    until("the level is the highest",
+          lambda: "nothing to do" in r.millrace("cluster", "upgrade", "--dry-run"))
 
 
 def test_an_upgrade_of_the_image(r):

@@ -1,5 +1,5 @@
-"""Command lines run with each release and with today's program, against today's server. What worked
-goes on working, unless "Upgrading" in the manual names the change."""
+"""Command lines run with each release, against its own server and against today's. What worked goes
+on working with today's program, unless "Upgrading" in the manual names the change."""
 import collections
 import itertools
 import os
@@ -38,6 +38,7 @@ KEPT = [
     "m topic delete $T --yes >/dev/null; m topic list $T --json",
     "m group list >/dev/null", "echo password | m user create $T >/dev/null",
     "m cluster status >/dev/null", "m events >/dev/null", "m why topic $T >/dev/null",
+    *(f"m cluster upgrade {to} --yes >/dev/null" for to in ("", "--to 4", "--to 5")),
     "m cluster verify >/dev/null", "m transaction list >/dev/null",
     "k topics --list --topic $T", "k console-consumer --topic $T --from-beginning --max-messages 3",
     "echo d | k console-producer --topic $T" + SHOW, RESET + " --to-earliest >/dev/null",
@@ -55,6 +56,7 @@ WARNED = {
                        "auto.offset.reset=first")},
     "m topic create $T-b >/dev/null; m consume $T -e --json | sed 's/\"offset\":[0-9]*,//' | "
     "m produce $T-b --json; m consume $T-b -e": 'another "topic"',
+    "echo d | m produce $T -H a:b; m consume $T -e -f '%h\\n'": "Write a=b",
     "KAFKA_INTER_BROKER_USER=admin " + IMAGE: "KAFKA_INTER_BROKER_PASSWORD",
     "KAFKA_CLIENT_USERS=ann " + IMAGE: "KAFKA_CLIENT_PASSWORDS",
     "millrace config $FILE --set log.local.retention.ms= >/dev/null": "log.local.retention.ms"}
@@ -83,7 +85,8 @@ Result = collections.namedtuple("Result", "status printed")
 
 @pytest.fixture(scope="module")
 def run(request, tmp_path_factory):
-    """run(line, release) returns its result and its standard error. No release: today's program."""
+    """run(line, release, against) returns its result and its standard error. `release` is the
+    program, and `against` the server. Both are today's unless they are given."""
     folder, numbers = tmp_path_factory.mktemp("commands"), itertools.count(1000)
     for release in "today", *RELEASES:
         home, today = folder / release, release == "today"
@@ -95,7 +98,8 @@ def run(request, tmp_path_factory):
             (ROOT / script).read_text() if today else output("git", "show", f"{release}:{script}"))
         (home / "docker-entrypoint").chmod(0o755)
 
-    def run_line(line, release="today"):
+    def run_line(line, release="today", against="today"):
+        node = nodes[against]
         topic = node.create_topic(f"t{next(numbers)}", replicas=1)
         with node.connect(1) as conn:
             batch = records.batch([b"a", b"b", b"c"], timestamps=[now_ms] * 3)
@@ -109,7 +113,10 @@ def run(request, tmp_path_factory):
 
     made, now_ms = clusters(folder, lambda: request.session.testsfailed), records.now_ms()
     try:
-        node = next(made)(1, group_initial_rebalance_delay_ms=0)
+        make = next(made)
+        nodes = {name: make(0, group_initial_rebalance_delay_ms=0) for name in ("today", *RELEASES)}
+        for name, cluster in nodes.items():
+            cluster.run("up", 1, env={"MILLRACE": str((folder / name / "millrace").resolve())})
         yield run_line
     finally:
         next(made, None)
@@ -117,8 +124,9 @@ def run(request, tmp_path_factory):
 
 @pytest.mark.parametrize("line", [*KEPT, *WARNED])
 def test_what_worked_with_a_release_works_and_prints_the_same(run, line):
-    before = {short(release): run(line, release) for release in RELEASES}
-    worked = {release: result for release, (result, _) in before.items() if result.status == 0}
+    before = {f"{short(release)} against {short(against)}": run(line, release, against)
+              for release in RELEASES for against in (release, "today")}
+    worked = {pair: result for pair, (result, _) in before.items() if result.status == 0}
     assert worked, f"the line proves nothing: {before}"
     today, said = run(line)
     assert worked == dict.fromkeys(worked, today), said

@@ -14,27 +14,31 @@ from releases import RELEASES, UPGRADING, output, server
 
 FOLDERS = ("broker", "cli", "coord", "proto", "replication")
 LAST = RELEASES[0]
+LOG_NAMES = "proto/base/log_names.def"
 
 
 def joined(source):
     return re.sub(r'"\s*\n\s*"', "", source)
 
 
+def logged_path(path, table):
+    """A file that was moved logs under its former path. `table` is the text of log_names.def."""
+    moved = re.findall(r'LOGS_AS\("(.*?)",\s*"(.*?)"\)', table)
+    return [path, *(former + path[len(now):] for now, former in moved if path.startswith(now))][-1]
+
+
 def released_sources():
+    table = output("git", "show", f"{LAST}:{LOG_NAMES}")
     packed = subprocess.check_output(["git", "archive", LAST, *FOLDERS], cwd=ROOT)
     with tarfile.open(fileobj=io.BytesIO(packed)) as tar:
-        return [(file.name, joined(tar.extractfile(file).read().decode()))
+        return [(logged_path(file.name, table), joined(tar.extractfile(file).read().decode()))
                 for file in tar if file.name.endswith(".c")]
 
 
 def sources_today():
-    """Each has the path under which it logs."""
-    moved = re.findall(r'LOGS_AS\("(.*?)",\s*"(.*?)"\)',
-                       (ROOT / "proto/base/log_names.def").read_text())
+    table = (ROOT / LOG_NAMES).read_text()
     for file in (file for folder in FOLDERS for file in (ROOT / folder).rglob("*.c")):
-        path = str(file.relative_to(ROOT))
-        names = [released + path[len(now):] for now, released in moved if path.startswith(now)]
-        yield [path, *names][-1], joined(file.read_text())
+        yield logged_path(str(file.relative_to(ROOT)), table), joined(file.read_text())
 
 
 def log_lines(sources):

@@ -29,8 +29,9 @@ def test_an_upgraded_site_changes_sides_with_an_older_one(make_cluster, release)
     west.cluster.stop(1)
     west.cluster.start(1)
     old_command(west, "failover", "east", "--consistent", "--yes")
-    assert "does not know" in east.run("mirror", "failback", "west", "--source", west.bootstrap(),
-                                       "--dry-run", status=1)
+    if release == THIRD:  # later ones can answer a dry run
+        assert "does not know" in east.run("mirror", "failback", "west", "--source",
+                                           west.bootstrap(), "--dry-run", status=1)
     east.run("mirror", "failback", "west", "--source", west.bootstrap(), "--consistent", "--yes")
     write(west, "ab")
     old_command(west, "reverse", "east", "--source", east.bootstrap(), "--yes")
@@ -39,5 +40,7 @@ def test_an_upgraded_site_changes_sides_with_an_older_one(make_cluster, release)
     west.run("mirror", "promote", "east", "--yes", "--keep-way-back")
     west.send("orders", "d")
     west.run("mirror", "back", "east", "--yes")
-    assert east.values("orders") == [*"abcd"] and west.states("east") == {"orders": "sealed"}
+    assert east.values("orders") == [*"abcd"]
+    # At the third release's level, a topic cannot follow again.
+    assert west.states("east") == {"orders": "sealed" if release == THIRD else "following"}
     assert west.committed("readers", "orders").offset == 1
