@@ -15,11 +15,11 @@ import sanitized
 from ctests import adding, names_of, setting, tests_of
 
 # The main tests. Any other test runs only with --all, or when it is asked for.
-MAIN = ("unit_.*", "sim(_[a-z]+)?_seeds", "sim_files", "sim.*_found_.*", "clients_main",
-        "sidebyside", "transactions", "disk_power", "cluster_acls", "cluster_compaction",
-        "cluster_consumer_groups", "cluster_coordinators", "cluster_damage", "cluster_first_start",
-        "cluster_following", "cluster_kill", "cluster_recovery", "cluster_retention",
-        "cluster_rolling", "cluster_voters")
+MAIN = ("unit_.*", "sim(_[a-z]+)?_seeds", "sim_files", "sim.*_(found|known_to_fail)_.*",
+        "clients_main", "sidebyside", "transactions", "disk_power", "cluster_acls",
+        "cluster_compaction", "cluster_consumer_groups", "cluster_coordinators", "cluster_damage",
+        "cluster_first_start", "cluster_following", "cluster_kill", "cluster_recovery",
+        "cluster_retention", "cluster_rolling", "cluster_voters")
 # ctest's options that ask for certain tests.
 ASKING = re.compile(r"-[RL](?!E$)|--(tests-regex|label-regex|rerun-failed)")
 COMPUTING = {"unit", "sim"}  # labels of tests that are one program of the build

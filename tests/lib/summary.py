@@ -1,4 +1,4 @@
-"""Prints the end of tests/run: figures, what did not run, and why tests failed.
+"""Prints the end of tests/run: figures, what did not run, known faults, and why tests failed.
 
     summary.py BUILD_DIR
 
@@ -14,6 +14,7 @@ from ctests import names_of
 
 LINES_MAX, CAUSES_MAX, COLUMNS_MAX = 40, 30, 200
 LAST_MAX = 18  # the causes of all failures stand once more in so many lines at the end
+KNOWN = "_known_to_fail_"  # in a test's name, between the simulation and the seed
 # How pytest and unittest name a case that they have skipped.
 SKIPPED_CASE = re.compile(r"(?m)^SKIPPED (.*)|^(.* \.\.\. skipped .*)")
 # How pytest, unittest, cmocka, the sanitizers and our own programs name a failure. The nodes' logs
@@ -47,6 +48,14 @@ def skips(test):
     return reasons
 
 
+def known_fault(test):
+    """Such a test passes as long as its seed fails as tests/sim/CMakeLists.txt says."""
+    if test.get("status") != "run":
+        return f"no longer fails as listed in tests/sim/CMakeLists.txt: {test.get('name')}"
+    program = test.get("name").partition(KNOWN)[0]
+    return f"known to fail: {program}: {output_of(test).splitlines()[0]}"
+
+
 def left_out(names):
     plain = sorted(name for name in names if not name.startswith(("asan_", "tsan_")))
     more = len(names) - len(plain)
@@ -63,6 +72,7 @@ def summary(tests, long_names):
                     for reason in skips(test))
     if names := long_names - {test.get("name") for test in tests}:
         yield left_out(names)
+    yield from (known_fault(test) for test in tests if KNOWN in test.get("name"))
     failed = [test for test in tests if test.get("status") != "run" and not is_skipped(test)]
     for test in failed:
         yield f"\n---- {test.get('name')} failed after {float(test.get('time')):.0f} s"

@@ -72,17 +72,29 @@ class Plan(unittest.TestCase):
 
 
 class Summary(unittest.TestCase):
-    def test_it_names_what_did_not_run_and_ends_with_the_causes_of_failures(self):
+    def lines(self, tests, long_names):
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        (folder / "CTestTestfile.cmake").write_text("".join(map(adding, tests)))
+        subprocess.run(["ctest", "-Q", "--output-junit", "results.xml"], cwd=folder, check=False)
+        results = ElementTree.parse(folder / "results.xml").findall("testcase")
+        return list(summary.summary(results, long_names))
+
+    def test_a_known_fault_is_listed_and_is_red_when_it_changes(self):
+        scripts = ("echo seed 0 failed: lost; exit 1", "echo seed 1 failed: twice; exit 1", "true")
+        lines = self.lines([Test(f"sim_known_to_fail_{seed}", ["sh", "-c", script], [],
+                                 {"PASS_REGULAR_EXPRESSION": "failed: lost"})
+                            for seed, script in enumerate(scripts)], set())
+        self.assertEqual(lines[0], "known to fail: sim: seed 0 failed: lost")
+        self.assertRegex(lines[2], "^no longer fails as listed .*: sim_known_to_fail_2$")
+        self.assertEqual(lines[-1], "\nfailed: sim_known_to_fail_1 sim_known_to_fail_2")
+
+    def test_it_names_what_did_not_run_and_ends_with_the_causes_of_failures(self):
         scripts = {"whole": "echo skipped: no root; exit 77",
                    "part": "echo 'SKIPPED [1] a.py:3: no npm'; echo figure: 7",
                    "red": "echo 'E  assert 1 == 2'; printf '\\033\\377'; seq 500; exit 1"}
         tests = [Test(name, ["sh", "-c", script], [], {"SKIP_RETURN_CODE": 77})
-                 for name, script in scripts.items()] + [Test("unbuilt", [folder / "no"], [], {})]
-        (folder / "CTestTestfile.cmake").write_text("".join(map(adding, tests)))
-        subprocess.run(["ctest", "-Q", "--output-junit", "results.xml"], cwd=folder, check=False)
-        results = ElementTree.parse(folder / "results.xml").findall("testcase")
-        lines = list(summary.summary(results, {"part", "slow"}))
+                 for name, script in scripts.items()] + [Test("unbuilt", ["./no"], [], {})]
+        lines = self.lines(tests, {"part", "slow"})
         self.assertEqual(lines[:4], ["figure: 7", "skipped: whole: no root",
                                      "skipped: part: [1] a.py:3: no npm",
                                      "left out (tests/run --long): slow"])

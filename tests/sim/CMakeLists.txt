@@ -191,6 +191,18 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
   set_tests_properties(${program}_found_${seed} PROPERTIES LABELS sim TIMEOUT 120)
 endforeach()
 
+# Seeds that fail because of a fault which is not fixed yet. tests/run lists them at its end. Such a
+# test is red if its seed passes, or fails for another reason. After a fix, move the seed to the
+# list above.
+function(known_to_fail program seed reason)
+  add_test(NAME ${program}_known_to_fail_${seed} COMMAND ${program} --seeds ${seed} 1)
+  set_tests_properties(${program}_known_to_fail_${seed} PROPERTIES LABELS sim TIMEOUT 120
+                       PASS_REGULAR_EXPRESSION "seed ${seed} failed: t=[0-9]+ ms: ${reason}\n")
+endfunction()
+# docs/two-sites.md names the two limits of a failback's cut.
+known_to_fail(sim_mirror 1798560002509 "replica A0 differs in the end: it has an open transaction")
+known_to_fail(sim_mirror 1798580004655 "A1 has taken a new batch for a duplicate")
+
 # The simulation must find each mutant; the arguments are mutant-seed pairs. The seed is tried
 # first. After a code change it may miss, so others are tried then (tests/sim/mutants prints them).
 function(finds_mutants program)
