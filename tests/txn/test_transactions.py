@@ -7,15 +7,28 @@ import pytest
 from confluent_kafka import Consumer, KafkaException, TopicPartition
 
 import txn
+from messages import ask
 from millrace_cluster import until
 from raw import api, groups, records, wire
 
+UNSTABLE_OFFSET_COMMIT = 88
 MARKERS_AWAITED_S = 0.39  # END_WAIT_MS of coordinators/txns.c, less the rounding of clocks
 
 
 def committed(cluster, group, topic):
     with cluster.connect(cluster.coordinator(group)) as conn:
         return groups.offset_fetch(conn, group, {topic: [0]})[(topic, 0)].offset
+
+
+def stable_offset(cluster, group, topic):
+    """Asks as a read_committed consumer does. The group's coordinator may learn late that a
+    transaction has ended. It then says so, and never gives the offset from before."""
+    def answer():
+        with cluster.connect(cluster.coordinator(group)) as conn:
+            found = ask(conn, "OffsetFetch", 7, group_id=group, require_stable=True, topics=[
+                {"name": topic, "partition_indexes": [0]}])["topics"][0]["partitions"][0]
+        return found["error_code"] != UNSTABLE_OFFSET_COMMIT and found
+    return until(answer, what="a stable offset")["committed_offset"]
 
 
 def test_committed_records_are_read_and_aborted_ones_are_not(cluster, topic, name):
@@ -170,7 +183,7 @@ def test_offsets_come_with_the_commit_only(cluster, topic, name):
         assert one.commit_offset(group, topic, 7) == txn.NONE
         assert one.commit_offset(group, topic, 9, epoch=one.epoch + 1) == txn.INVALID_PRODUCER_EPOCH
         assert one.end(True) == txn.NONE
-        until(lambda: committed(cluster, group, topic) == 7, what="the committed offset")
+        assert stable_offset(cluster, group, topic) == 7
 
 
 def test_offsets_of_a_member_that_left_are_refused(cluster, topic, name):
@@ -184,7 +197,7 @@ def test_offsets_of_a_member_that_left_are_refused(cluster, topic, name):
     made.begin_transaction()
     made.send_offsets_to_transaction([TopicPartition(topic, 0, 1)], who, 30)
     made.commit_transaction(30)
-    until(lambda: committed(cluster, group, topic) == 1, what="the committed offset")
+    assert stable_offset(cluster, group, topic) == 1
     consumer.close()
     made.begin_transaction()
     with pytest.raises(KafkaException):
@@ -234,7 +247,7 @@ def test_a_transaction_that_ends_during_an_offset_fetch_is_pending_or_committed(
         cluster, topic, name):
     """With the offset from before the transaction, the client would copy records twice. The many
     partitions make the request so slow that the commit happens during it."""
-    unstable = (-1, 88)
+    unstable = (-1, UNSTABLE_OFFSET_COMMIT)
     w = wire.Writer(True).string(name)
     w.array([topic], lambda t: w.string(t).array(range(30_000), w.i32).tags())
     stable_only = w.i8(1).tags().done()

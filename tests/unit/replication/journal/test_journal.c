@@ -66,6 +66,9 @@ static void a_replay_joins_the_entries_of_a_segment_and_tells_an_error(void **st
 {
     (void)state;
     int64_t ends[2];
+    char *without_note;
+    replicas_close(start());
+    assert_int_equal(fs_read_text(&fs_real, in_first("meta.properties"), &without_note, 4096), 0);
     struct replicas *rs = start();
     for (int i = 0; i < 20; i++)
         ends[i % 2] = journaled(rs, leader(rs, i % 2));
@@ -78,9 +81,12 @@ static void a_replay_joins_the_entries_of_a_segment_and_tells_an_error(void **st
     writes.error = writes.count = 0;
     assert_int_equal(journal_replay(&place, 0), 0);
     assert_int_equal(writes.count, 3); /* the third one empties the journal */
+    /* A start's own replay also takes back the folder's note that it relies on a journal. */
+    assert_int_equal(fs_write_text(&fs_real, in_first("meta.properties"), without_note), 0);
+    free(without_note);
     rs = start();
     for (int i = 0; i < 2; i++)
-        assert_int_equal(report_of(rs, i).end_offset, ends[i]);
+        assert_whole(rs, i, ends[i]);
     replicas_close(rs);
 }
 
