@@ -19,7 +19,11 @@ from raw.wire import Closed
 from rig import DEMOTED, FENCED, HARMS, WELL, Rig, partner
 from traffic import ATOMIC, GROUP, PLAIN, TRANSACTION, Traffic, coordinator
 
-GAP_S = 20  # generous, but below replica.lag.time.max.ms; tests/bench/failover judges the speed
+# Writes should go on within 5 s. Real time cannot hold that here, because the gap includes every
+# stall of a machine that runs other tests, and the clients' own backoff. sim_health holds the 5 s
+# in simulated time, and tests/bench/failover measures them on a quiet machine. This limit is below
+# replica.lag.time.max.ms, so it shows that the harm was noticed, and not merely outlasted.
+GAP_S = 20
 HOLD_S = 8  # a harm lasts so long after the roles moved, which is more than the first wait
 CALM_S = 15  # so long we watch that nothing happens
 HEAL_S = 90
@@ -139,6 +143,9 @@ def harmed(harm, victim, new_rig):
     begin_s = time.monotonic()
     with harm.on(rig, cell.node):
         say("the harm has begun")
+        # 50 ms stand out only while the other disks are quick, which a busy machine does not
+        # promise, and a lossy link fails at random. So the time until the demotion is not judged.
+        # The clients' gaps below still count from the beginning of the harm.
         if harm.by_chance:
             cell.expect("the node is demoted", lambda: not rig.logged(DEMOTED), HEAL_S)
         cell.expect("the roles move", roles, GAP_S)
@@ -191,6 +198,7 @@ def smallest_isr(replicas, minimum, new_rig):
         return [p.isr for p in cell.rig.seen_by(cell.witness, topic).values()
                 if len(p.isr) < replicas]
     with HARMS["slow-50"].on(cell.rig, cell.node):
+        # This harm is `by_chance`, so the time until the demotion is not judged.
         cell.expect("the node leaves where it may", lambda: cell.roles(cell.node), HEAL_S)
         cell.watch(f"each ISR of {topic} keeps {replicas}", shrunk, HOLD_S)
         cell.clients_go_on()

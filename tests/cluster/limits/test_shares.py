@@ -136,7 +136,9 @@ def test_answers_that_nobody_reads(node, held, parked):
                 conn.send(APIS["Fetch"].key, 4, api.fetch_body([(TOPIC, 0, 0)], 4, 600000))
             for _ in range(40):
                 conn.send(APIS["DescribeConfigs"].key, 1, body)
-        # As many stay open as fit into the share. That depends on the order of the refusals.
+        # No exact count is right. A connection is charged only for the answers that wait in it,
+        # and a refusal frees room, so their order decides how many fit into the share. The exact
+        # promise is the bound on the node's memory below.
         until(lambda: node.cluster.log(1).count(CLOSED) >= closed + 5, 90)
         with node.node.as_user("bob") as bob:
             assert len(bob.call(APIS["DescribeConfigs"].key, 1, body).data) > 300_000

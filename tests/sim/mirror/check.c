@@ -71,8 +71,10 @@ static enum error_code marker_write(struct cluster *c, int n, const struct log_p
     return append(c, n, &batch, &result);
 }
 
-/* A coordinator also ends a transaction of this cluster whose deleted records the leader never
- * had. Its id is -1 if no follower knows one. */
+/* A real coordinator ends every transaction that it has begun, also if the source deleted its
+ * records before this leader had them. The clients here know only what a log knows, so they ask
+ * the followers. Otherwise such a transaction would stay open by a fault of theirs. Only this
+ * cluster's own transactions are ended. The id is -1 if no follower knows one. */
 static struct log_producer deleted_transaction(struct cluster *c, struct log *leader)
 {
     FOR_EACH (node, c->nodes, NODES) {
@@ -121,8 +123,9 @@ static void records_write(struct cluster *c, int n, const struct log_producer *p
     const struct image_topic *topic = image_find_topic_by_id(c->nodes[n].img, TOPIC_ID);
     if (topic_is_mirrored(topic) && err == ERR_NONE)
         fail(w, "%c%d has taken a client's batch into a mirror", c->name, n);
-    /* These producers take their sequence numbers from the leader. Unlike real ones, they count
-     * from 0 again if it never had their deleted batches. */
+    /* Not every duplicate is a fault. These producers take their sequence numbers from the leader.
+     * Unlike real ones, they count from 0 again if it never had their deleted batches, and the
+     * next leader may remember those. So a duplicate of a deleted batch is right. */
     if (result.duplicate && (p->last_sequence < 0 || result.end_offset > w->deleted_offset))
         fail(w, "%c%d has taken a new batch for a duplicate", c->name, n);
     if (err == ERR_POLICY_VIOLATION || err == ERR_NOT_ENOUGH_REPLICAS)

@@ -135,7 +135,10 @@ final class Shares {
             check(got.equals(List.of("0-0/1")), "got " + got);
             check(slow.acquisitionLockTimeoutMs().equals(Optional.of(2000)), "the lock's time");
             produceTo(topic, 1, 1);
-            int deliveries = 0; // may skip one: the client of `slow` can fetch ahead
+            // The counts need not be 1 and 2. The client of `slow` may fetch this record ahead
+            // while it renews its own, which counts as a delivery. cluster_acquire holds the exact
+            // counts, with members that send single requests.
+            int deliveries = 0;
             try (ShareConsumer<String, String> stuck = member(group, topic, single);
                  ShareConsumer<String, String> other = member(group, topic, single)) {
                 for (ShareConsumer<String, String> member : List.of(stuck, other)) {
