@@ -29,14 +29,14 @@ NODES = {"asan": ENVIRONMENT["asan"].replace("=", "=verify_asan_link_order=0:", 
          "tsan": ENVIRONMENT["tsan"] + ":report_thread_leaks=0"}
 FOLDERS = ("cluster", "txn", "power")
 # Log and replication tests have priority. Each takes half of the machine, or all of it.
+# ThreadSanitizer needs all, so it has one test each for the threads of replication and groups, of
+# the store, and of queues.
 IN_CI = {"asan": ("cluster/abuse", "cluster/compaction", "cluster/recovery",
                   "cluster/following", "cluster/log_dirs", "cluster/retention",
                   "cluster/replaced", "cluster/scrub", "cluster/tiers", "cluster/chain",
                   "cluster/succession", "cluster/letters", "cluster/registry",
                   "cluster/validation", "power/power"),
-         "tsan": ("cluster/kill", "cluster/shutdown", "cluster/abuse", "cluster/log_dirs",
-                  "cluster/retention", "cluster/chain", "cluster/succession", "cluster/tiers",
-                  "cluster/holding", "power/power")}
+         "tsan": ("cluster/kill", "cluster/tiers", "cluster/succession")}
 # Of ctest's four places on two cores. Three nodes under ThreadSanitizer and their load need all.
 PLACES = {"asan": 2, "tsan": 4}
 CTEST_NAMES = {"cluster": "cluster", "txn": "transactions", "power": "disk"}
