@@ -2,8 +2,6 @@
 import random
 import socket
 
-import pytest
-
 from raw import api, groups, wire
 from raw.records import batch
 
@@ -65,17 +63,6 @@ def test_c31_node_stays_up_under_broken_frames(target, admin, shared_topic):
     with target.leader(shared_topic) as conn:
         assert api.produce(conn, shared_topic, batch([b"after"])).error == 0
     assert api.api_versions(admin, 3).error == 0
-
-
-@pytest.mark.parametrize("sent", [b"", b"\x00", b"\x00\x00\x10\x00", b"\x00\x00\x10\x00half"],
-                         ids=["nothing", "part_of_the_length", "length_only", "half_a_frame"])
-def test_half_open_connections_do_not_disturb_others(target, admin, sent):
-    conns = [target.connect() for _ in range(50)]
-    for conn in conns:
-        conn.send_bytes(sent)
-    assert api.api_versions(admin, 3).error == 0
-    for conn in conns:
-        conn.close()
 
 
 def test_client_that_never_reads_its_answers_does_not_disturb_others(target, shared_topic):

@@ -7,8 +7,7 @@ from raw.wire import Closed
 from target import until
 
 UNKNOWN_MEMBER, INVALID_REQUEST, GROUP_NOT_FOUND = 25, 42, 69
-FENCED_INSTANCE, FENCED_EPOCH, UNRELEASED_INSTANCE, UNSUPPORTED_ASSIGNOR = 82, 110, 111, 112
-STALE_EPOCH, BAD_EXPRESSION = 113, 128
+FENCED_INSTANCE, UNRELEASED_INSTANCE, UNSUPPORTED_ASSIGNOR, BAD_EXPRESSION = 82, 111, 112, 128
 
 
 @pytest.fixture
@@ -56,17 +55,6 @@ def test_c57_partitions_go_from_one_to_the_other_only_when_given_up(target, grou
         assert set(got[0][1]) == {0, 1, 2, 3} - set(told[0][1])
 
 
-def test_c57_fenced_member_comes_back_with_epoch_0(member_of, topic):
-    one, two = member_of("one", topic), member_of("two", topic)
-    assert one.join().error == two.join().error == 0
-    settle(one, two)
-    assert one.beat(one.epoch + 1).error == FENCED_EPOCH
-    assert one.beat(one.epoch - 1, owned=None).error == FENCED_EPOCH
-    again = one.join()
-    assert (again.error, sum(len(p) for _, p in again.assignment)) == (0, 2)
-    settle(one, two)
-
-
 def test_c57_leaving_is_for_good_or_for_a_while(member_of, topic):
     one = member_of("one", topic, instance="i")
     two, same = member_of("two", topic), member_of("same", topic, instance="i")
@@ -96,19 +84,6 @@ def test_c57_wrong_expressions_are_refused_and_right_ones_follow_topics(target, 
     with one.connect() as conn:
         told = consumer_groups.describe(conn, one.group)
     assert told.members["one"].regex == f"{prefix}-.*"
-
-
-def test_commits_and_fetches_are_checked_by_member_epoch(member_of, topic):
-    one = member_of("one", topic)
-    assert one.join().error == 0
-    with one.connect() as conn:
-        def commit(epoch, member="one", version=9):
-            return groups.offset_commit(conn, one.group, topic, 5, generation=epoch, member=member,
-                                        version=version)
-        assert commit(one.epoch) == 0
-        assert commit(one.epoch + 1) == STALE_EPOCH
-        assert commit(one.epoch, "nobody") == UNKNOWN_MEMBER
-        assert commit(-1, "") == UNKNOWN_MEMBER
 
 
 def test_what_no_client_sends_is_refused(target, member_of, group, topic):

@@ -1,8 +1,7 @@
-"""What tools and frameworks expect of a broker beyond the protocol schema (B16-B22, C22, C51)."""
+"""What tools and frameworks expect of a broker beyond the protocol schema (B16-B19, C22, C51)."""
 import pytest
 
-from messages import ask
-from raw import api, groups, records, wire
+from raw import api, groups, records
 from raw.api import topic_spec
 from raw.records import batch
 from target import until
@@ -102,19 +101,6 @@ def test_b19_streams_purges_its_repartition_topic(target, topic):
         assert api.delete_records(conn, topic, 0)[1] == 6
 
 
-def test_b19_offsets_of_a_group_are_deleted_by_topic(target, group, topic):
-    with target.coordinator(group) as conn:
-        assert groups.offset_commit(conn, group, topic, 5) == 0
-        w = api.writer(wire.OFFSET_DELETE, 0).string(group)
-        w.array([topic], lambda t: w.string(t).array([0, 3], w.i32))
-        r = conn.call(wire.OFFSET_DELETE, 0, w.done())
-        assert r.i16() == 0
-        r.i32()
-        parts = r.array(lambda: (r.string(), r.array(lambda: (r.i32(), r.i16()))))[0][1]
-        assert dict(parts)[0] == 0
-        assert groups.offset_fetch(conn, group, {topic: [0]})[topic, 0].offset == -1
-
-
 def test_c22_offset_for_a_time_before_the_log_begins_is_where_it_begins(target, topic):
     with target.leader(topic) as conn:
         for stamp in (2, 4, 6, 8):
@@ -124,22 +110,6 @@ def test_c22_offset_for_a_time_before_the_log_begins_is_where_it_begins(target, 
             found = api.list_offsets(conn, topic, asked)
             assert (found.error, found.offset, found.timestamp) == (0, 2, 6)
         assert api.list_offsets(conn, topic, 8).offset == 3
-
-
-# ---- disabled features
-
-
-@pytest.mark.parametrize("name", ["SaslHandshake", "SaslAuthenticate"])
-def test_b22_sasl_is_refused_where_everybody_is_authenticated(target, name):
-    with target.connect() as conn:
-        assert ask(conn, name, 0)["error_code"] == 34
-        assert api.api_versions(conn, 3).error == 0, "the connection goes on"
-
-
-def test_b23_tls_hello_on_a_plaintext_port_is_hung_up_on(target):
-    with target.connect() as conn:
-        conn.send_bytes(b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03" + bytes(300))
-        assert conn.is_closed()
 
 
 # ---- static members

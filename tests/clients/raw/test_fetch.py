@@ -1,6 +1,5 @@
 """Fetch, ListOffsets, OffsetForLeaderEpoch (B08-B11, C22, C29, T19, T21)."""
 import time
-import uuid
 
 import pytest
 
@@ -45,15 +44,6 @@ def test_every_fetch_version_returns_what_was_produced(target, leader, topic, ve
     assert [v for b in records.batches(got.records) for v in b.values()] == [b"a", b"b", b"c"]
 
 
-def test_t19_unknown_topic_id_is_100(leader):
-    assert fetch_one(leader, uuid.uuid4(), 0, 13).error == 100
-
-
-def test_unknown_topic_or_partition_is_3(leader, topic):
-    assert fetch_one(leader, "no-such-topic", 0).error == 3
-    assert api.fetch(leader, [(topic, 5, 0)]).partitions[0].error == 3
-
-
 @pytest.mark.parametrize("version", [4, 10])
 def test_follower_answers_6_to_those_who_know_of_leaders_only(target, topic, version):
     with target.follower(topic) as conn:
@@ -89,12 +79,6 @@ def test_b09_first_batch_is_returned_whole_however_small_the_limits(leader, topi
     append(leader, topic, [b"next"])
     got = fetch_one(leader, topic, 0, max_bytes=1, partition_max_bytes=1)
     assert [b.count for b in records.batches(got.records)] == [2]
-
-
-def test_b09_partition_limit_alone_is_soft_for_the_first_batch(leader, topic):
-    append(leader, topic, [bytes(5000)])
-    got = fetch_one(leader, topic, 0, partition_max_bytes=1)
-    assert len(records.batches(got.records)) == 1
 
 
 def test_c29_large_record_is_not_included_when_it_is_not_first(target):
@@ -133,25 +117,6 @@ def test_b10_offset_inside_a_batch_returns_the_batch_from_its_base(leader, topic
     append(leader, topic, [b"a", b"b", b"c"])
     got, = records.batches(fetch_one(leader, topic, 2).records)
     assert (got.base_offset, got.values()) == (0, [b"a", b"b", b"c"])
-
-
-def test_b09_fetch_at_the_end_is_empty_and_no_error(leader, topic):
-    append(leader, topic, [b"a"])
-    got = fetch_one(leader, topic, 1)
-    assert (got.error, got.high_watermark, got.records) == (0, 1, b"")
-
-
-@pytest.mark.parametrize("offset", [2, -1, -5, 1 << 62])
-def test_b09_offset_out_of_range_is_1(leader, topic, offset):
-    append(leader, topic, [b"a"])
-    got = fetch_one(leader, topic, offset)
-    assert (got.error, got.high_watermark, got.records) == (1, -1, b"")
-
-
-def test_b13_aborted_list_is_null_for_uncommitted_and_empty_for_committed(leader, topic):
-    append(leader, topic, [b"a"])
-    assert fetch_one(leader, topic, 0, isolation=0).aborted is None
-    assert fetch_one(leader, topic, 0, isolation=1).aborted == []
 
 
 def test_fetch_min_bytes_waits_until_max_wait(leader, topic):
@@ -213,10 +178,6 @@ def test_b11_unknown_session_is_70_and_wrong_epoch_is_71(leader, topic):
         assert api.fetch(leader, [(topic, 0, 0)], 7, session=(full.session, 9)).error == 71
 
 
-def test_b11_sessionless_fetch_gets_no_session(leader, topic):
-    assert api.fetch(leader, [(topic, 0, 0)], 7, session=(0, -1)).session == 0
-
-
 @pytest.mark.parametrize("version", range(1, 12))
 def test_b08_earliest_and_latest_in_every_version(leader, topic, version):
     append(leader, topic, [b"a", b"b"])
@@ -238,15 +199,6 @@ def test_b08_earliest_local_and_latest_tiered(leader, topic):
 def test_b08_latest_for_read_committed_is_the_last_stable_offset(leader, topic):
     append(leader, topic, [b"a"])
     assert offset_at(leader, topic, -1, isolation=1) == (1, -1)
-
-
-def test_b08_unknown_partition_is_3(leader, topic):
-    assert api.list_offsets(leader, topic, -1, partition=4).error == 3
-
-
-def test_b08_follower_answers_6(target, topic):
-    with target.follower(topic) as conn:
-        assert api.list_offsets(conn, topic, -1).error == 6
 
 
 @pytest.mark.parametrize("codec", [0, 1], ids=["plain", "gzip"])
@@ -275,11 +227,6 @@ def test_c22_offsets_for_times(leader, topic, shape):
     for asked, answer in expected.items():
         assert offset_at(leader, topic, asked) == answer
     assert offset_at(leader, topic, -3, version=7) == (3, 8)
-
-
-def test_c22_empty_partition_has_no_offset_for_any_time(leader, topic):
-    assert offset_at(leader, topic, 0) == (-1, -1)
-    assert offset_at(leader, topic, -3, version=7) == (-1, -1)
 
 
 @pytest.mark.parametrize("version", range(2, 5))

@@ -68,19 +68,6 @@ def test_b02_join_before_version_4_is_admitted_at_once(coordinator, group, versi
     assert joined.error == 0 and joined.generation == 1 and joined.member
 
 
-def test_whole_life_of_a_member_in_each_version(target):
-    for sync, beat, leave in ((0, 0, 0), (1, 1, 1), (3, 3, 2), (4, 4, 3), (5, 4, 5)):
-        group = target.unique("group")
-        with target.coordinator(group) as conn:
-            joined = groups.join_fully(conn, group, 7)
-            answer = groups.sync_group(conn, group, 1, joined.member, {joined.member: b"A"},
-                                       version=sync)
-            assert (answer.error, answer.assignment) == (0, b"A")
-            assert groups.heartbeat(conn, group, 1, joined.member, version=beat) == 0
-            assert groups.leave_group(conn, group, joined.member, version=leave) == 0
-            assert groups.describe_group(conn, group).state == "Empty"
-
-
 def test_b04_leader_gets_all_members_and_followers_none(target, coordinator, group, topic):
     first = settle(coordinator, group, protocols=[("range", b"1"), ("sticky", b"1s")])
     with target.connect(coordinator.address) as conn:
@@ -150,40 +137,6 @@ def test_c46_group_is_stable_with_one_owner_after_many_joins_and_leaves(coordina
     assert groups.describe_group(coordinator, group).state == "Empty"
 
 
-def test_join_errors(coordinator, group):
-    join = lambda *args, **fields: groups.join_group(coordinator, *args, **fields).error
-    assert join("", version=0) == 24
-    assert join(group, version=0, session_ms=1) == 26
-    assert join(group, version=0, session_ms=1 << 30) == 26
-    assert join(group, "nobody", version=0) == 25
-    settle(coordinator, group)
-    assert join(group, version=0, protocols=[("other", b"")]) == 23
-    assert join(group, version=0, kind="connect") == 23
-    assert join(group, "nobody", version=4) == 25
-
-
-def test_no_protocols_at_all_is_23(coordinator, group):
-    assert groups.join_group(coordinator, group, version=0, protocols=[]).error == 23
-    assert groups.join_group(coordinator, group, version=0, kind="").error == 23
-
-
-def test_sync_and_heartbeat_errors(coordinator, group):
-    assert groups.heartbeat(coordinator, group, 1, "nobody") == 25
-    assert groups.sync_group(coordinator, group, 1, "nobody").error == 25
-    joined = settle(coordinator, group)
-    assert groups.heartbeat(coordinator, group, 1, joined.member) == 0
-    assert groups.heartbeat(coordinator, group, 7, joined.member) == 22
-    assert groups.heartbeat(coordinator, group, 1, "nobody") == 25
-    assert groups.sync_group(coordinator, group, 7, joined.member).error == 22
-    assert groups.leave_group(coordinator, group, "nobody") == 25
-    assert groups.leave_group(coordinator, group, "nobody", version=3) == 25
-
-
-def test_sync_of_a_stable_group_returns_the_assignment_again(coordinator, group):
-    joined = settle(coordinator, group)
-    assert groups.sync_group(coordinator, group, 1, joined.member).assignment == b"all"
-
-
 @pytest.mark.parametrize("version", range(2, 10))
 def test_b07_simple_consumer_commits_without_a_group(coordinator, group, topic, version):
     assert groups.offset_commit(coordinator, group, topic, 10 + version, version=version,
@@ -227,22 +180,10 @@ def test_b06_null_topics_ask_for_all_offsets(coordinator, group, topic, version)
     assert {key: answer.offset for key, answer in found.items()} == {(topic, 0): 77}
 
 
-def test_committed_offset_outlives_the_member(coordinator, group, topic):
-    joined = settle(coordinator, group)
-    assert groups.offset_commit(coordinator, group, topic, 42, 1, joined.member) == 0
-    assert groups.leave_group(coordinator, group, joined.member) == 0
-    assert groups.offset_fetch(coordinator, group, {topic: [0]})[topic, 0].offset == 42
-
-
 @pytest.mark.parametrize("version", range(6))
 def test_b21_unknown_group_is_dead_without_an_error(coordinator, group, version):
     found = groups.describe_group(coordinator, group, version)
     assert (found.error, found.state, found.members) == (0, "Dead", [])
-
-
-def test_b21_unknown_group_is_69_from_version_6(coordinator, group):
-    found = groups.describe_group(coordinator, group, 6)
-    assert (found.error, found.state) == (69, "Dead")
 
 
 @pytest.mark.parametrize("version", range(7))

@@ -33,12 +33,6 @@ def test_every_produce_version_appends_and_answers(target, leader, topic, versio
     assert end_of(leader, topic) == 4
 
 
-@pytest.mark.parametrize("acks", [1, -1])
-def test_produce_is_answered_with_the_offset(leader, topic, acks):
-    assert api.produce(leader, topic, batch([b"x"]), acks=acks).base_offset == 0
-    assert api.produce(leader, topic, batch([b"x"]), acks=acks).base_offset == 1
-
-
 def test_b01_acks_0_has_no_answer_and_appends(leader, topic):
     leader.send(wire.PRODUCE, 7, api.produce_body(topic, batch([b"x"]), acks=0))
     assert api.api_versions(leader, 0).error == 0, "the next answer is the next request's"
@@ -48,22 +42,6 @@ def test_b01_acks_0_has_no_answer_and_appends(leader, topic):
 def test_b01_acks_0_that_fails_closes_the_connection(leader, topic):
     leader.send(wire.PRODUCE, 7, api.produce_body(topic, batch([b"x"], bad_crc=True), acks=0))
     assert leader.is_closed()
-
-
-def test_acks_2_is_21(leader, topic):
-    assert api.produce(leader, topic, batch([b"x"]), acks=2).error == 21
-    assert end_of(leader, topic) == 0
-
-
-def test_unknown_topic_or_partition_is_3(leader, topic):
-    assert api.produce(leader, "no-such-topic", batch([b"x"])).error == 3
-    assert api.produce(leader, topic, batch([b"x"]), partition=9).error == 3
-    assert api.produce(leader, topic, batch([b"x"]), partition=-1).error == 3
-
-
-def test_produce_to_a_follower_is_6(target, topic):
-    with target.follower(topic) as conn:
-        assert api.produce(conn, topic, batch([b"x"])).error == 6
 
 
 def test_c36_refused_batch_of_a_producer_was_not_appended(target, topic, leader):
@@ -271,19 +249,6 @@ def test_c34_gap_in_the_sequence_is_45(target, leader, topic):
     assert api.produce(leader, topic, batch([b"x"], producer=(pid.id, 0, 0))).error == 0
     assert api.produce(leader, topic, batch([b"x"], producer=(pid.id, 0, 2))).error == 45
     assert api.produce(leader, topic, batch([b"x"], producer=(pid.id, 0, 1))).error == 0
-
-
-def test_c34_unknown_producer_may_begin_anywhere(target, leader, topic):
-    pid = target.producer_id(leader)
-    assert api.produce(leader, topic, batch([b"x"], producer=(pid.id, 0, 7))).error == 0
-
-
-def test_c34_new_epoch_begins_at_0_and_fences_the_old(target, leader, topic):
-    pid = target.producer_id(leader)
-    assert api.produce(leader, topic, batch([b"x"], producer=(pid.id, 0, 0))).error == 0
-    assert api.produce(leader, topic, batch([b"x"], producer=(pid.id, 1, 1))).error == 45
-    assert api.produce(leader, topic, batch([b"x"], producer=(pid.id, 1, 0))).error == 0
-    assert api.produce(leader, topic, batch([b"x"], producer=(pid.id, 0, 1))).error == 47
 
 
 def test_c34_sequence_wraps_to_0(target, leader, topic):

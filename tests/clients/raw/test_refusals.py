@@ -1,6 +1,7 @@
 """Well-formed but invalid requests get Kafka's error code, and the connection stays open.
 
-A malformed request closes its own connection, and no other.
+A malformed request closes its own connection, and no other. What ../sidebyside compares with
+Kafka is not repeated here.
 """
 import struct
 import uuid
@@ -27,29 +28,7 @@ def coordinator(target, group):
         assert api.api_versions(conn, 3).error == 0, "the connection lives on"
 
 
-# ---- stale or future leader epochs
-
-
-def test_leader_epoch_of_the_past_is_74_and_of_the_future_75(target, leader, topic):
-    epoch = api.metadata(leader, [topic], 9).topics[0].partitions[0].epoch
-    for asked, error in ((epoch, 0), (epoch + 1, 75), (1 << 30, 75), (-1, 0)):
-        assert fetch_with_epoch(leader, topic, asked) == error
-        assert list_with_epoch(leader, topic, asked).error == error
-        assert api.offset_for_leader_epoch(leader, topic, 0, asked).error == error
-    if epoch > 0:
-        assert fetch_with_epoch(leader, topic, epoch - 1) == 74
-
-
-def fetch_with_epoch(conn, topic, epoch):
-    w = api.writer(wire.FETCH, 9).i32(-1).i32(0).i32(1).i32(1 << 20).i8(0).i32(0).i32(-1)
-    w.array([0], lambda _: w.string(topic).array(
-        [0], lambda _: w.i32(0).i32(epoch).i64(0).i64(-1).i32(1 << 20)))
-    r = conn.call(wire.FETCH, 9, w.array([], None).done())
-    return api.read_fetch(r, 9).partitions[0].error
-
-
-def list_with_epoch(conn, topic, epoch):
-    return list_offsets(conn, [(topic, 0, epoch, -1)])[0]
+# ---- duplicate and unknown names
 
 
 def list_offsets(conn, asked):
@@ -62,9 +41,6 @@ def list_offsets(conn, asked):
     read = lambda: api.Answer(index=r.i32(), error=r.i16(), timestamp=r.i64(), offset=r.i64(),
                               epoch=r.i32())
     return [p for _, parts in r.array(lambda: (r.string(), r.array(read))) for p in parts]
-
-
-# ---- duplicate and unknown names
 
 
 def test_partition_asked_for_twice_in_list_offsets_is_42(leader, topic):
@@ -95,15 +71,6 @@ def test_topic_that_cannot_exist_is_unknown(leader, coordinator, group, name):
     assert api.delete_topics(leader, [name]) == {name: 3}
 
 
-def test_unknown_topic_id_is_100_everywhere(leader, coordinator, group):
-    assert api.produce(leader, NOBODY, batch([b"x"]), 13).error == 100
-    assert api.fetch(leader, [(NOBODY, 0, 0)], 13).partitions[0].error == 100
-    assert api.metadata(leader, [NOBODY], 12).topics[0].error == 100
-    assert groups.offset_commit(coordinator, group, NOBODY, 1, version=10) == 100
-    found = groups.offset_fetch(coordinator, group, {NOBODY: [0]}, 10)
-    assert (found[NOBODY, 0].error, found[NOBODY, 0].offset) == (100, -1)
-
-
 @pytest.mark.parametrize("version", [10, 11])
 def test_metadata_before_version_12_takes_no_topic_ids(leader, topic, version):
     found = api.metadata(leader, [NOBODY], version).topics
@@ -130,13 +97,6 @@ def test_topics_to_delete_that_are_named_wrongly(target, leader, topic):
     assert target.topic_id(topic) == own
 
 
-def test_group_requests_of_an_empty_group_id(coordinator):
-    assert groups.join_group(coordinator, "", version=0).error == 24
-    assert groups.sync_group(coordinator, "", 1, "m").error == 24
-    assert groups.heartbeat(coordinator, "", 1, "m") == 24
-    assert groups.leave_group(coordinator, "", "m") == 24
-
-
 def test_member_that_is_named_twice_leaves_once(coordinator, group):
     joined = groups.join_fully(coordinator, group)
     groups.sync_group(coordinator, group, joined.generation, joined.member, {joined.member: b"a"})
@@ -157,13 +117,6 @@ def static(coordinator, group):
     return joined
 
 
-@pytest.mark.parametrize("words", [("x", "range"), ("consumer", "x"), (None, None)])
-def test_sync_that_names_another_protocol_is_23(coordinator, group, static, words):
-    w = api.writer(wire.SYNC_GROUP, 5).string(group).i32(static.generation).string(static.member)
-    w.string("one").string(words[0]).string(words[1]).array([], None).tags()
-    assert groups.read_sync(coordinator.call(wire.SYNC_GROUP, 5, w.done()), 5).error == 23
-
-
 def test_heartbeats_of_an_unknown_instance_or_of_another_member(coordinator, group, static):
     beat = lambda member, instance, more=0: groups.heartbeat(
         coordinator, group, static.generation + more, member, 3, instance)
@@ -173,48 +126,11 @@ def test_heartbeats_of_an_unknown_instance_or_of_another_member(coordinator, gro
     assert beat(static.member, "one", 1) == beat(static.member, "one", -2) == 22
 
 
-def test_joins_of_a_member_that_is_not_the_instance(coordinator, group, static):
-    join = lambda instance: groups.join_group(coordinator, group, "other", 5, instance=instance)
-    assert (join("one").error, join("two").error) == (82, 25)
-
-
 def test_commits_that_name_half_a_member(coordinator, group, topic, static):
     commit = lambda *who: groups.offset_commit(coordinator, group, topic, 1, *who)
     assert commit(-1, static.member) == 22
     assert commit(static.generation, "") == 25
     assert commit(static.generation, static.member) == 0
-
-
-def test_instances_that_leave(coordinator, group, static):
-    def leave(*members):
-        w = api.writer(wire.LEAVE_GROUP, 3).string(group)
-        w.array(members, lambda m: w.string(m[0]).string(m[1]))
-        r = coordinator.call(wire.LEAVE_GROUP, 3, w.done())
-        assert (r.i32(), r.i16()) == (0, 0)
-        return [x[2] for x in r.array(lambda: (r.string(), r.string(), r.i16()))]
-
-    assert leave() == []
-    assert leave(("", "two"), ("other", "one")) == [25, 82]
-    assert leave(("", "one")) == [0]
-    assert groups.heartbeat(coordinator, group, static.generation, static.member) == 25
-
-
-def test_coordinators_of_no_group_or_of_one_asked_for_twice(leader, group):
-    for keys in ([], [group, group, ""]):
-        w = api.writer(wire.FIND_COORDINATOR, 4).i8(0)
-        r = leader.call(wire.FIND_COORDINATOR, 4, w.array(keys, w.string).tags().done())
-        r.i32()
-        found = r.array(lambda: (r.string(), r.i32(), r.string(), r.i32(), r.i16(), r.string(),
-                                 r.tags()))
-        assert [x[0] for x in found] == keys and {x[4] for x in found} <= {0}
-
-
-def test_resource_described_twice_is_described(leader, topic):
-    w = api.writer(wire.DESCRIBE_CONFIGS, 1)
-    w.array([topic, topic], lambda t: w.i8(2).string(t).array(["retention.ms"], w.string)).i8(0)
-    r = leader.call(wire.DESCRIBE_CONFIGS, 1, w.done())
-    r.i32()
-    assert r.i32() in (1, 2) and r.i16() == 0
 
 
 def test_partition_committed_twice_in_one_request_keeps_the_last(coordinator, group, topic):
@@ -227,13 +143,6 @@ def test_partition_committed_twice_in_one_request_keeps_the_last(coordinator, gr
     assert groups.offset_fetch(coordinator, group, {topic: [0]})[topic, 0].offset == 9
 
 
-@pytest.mark.parametrize("offset", [-1, -5, -(1 << 63)])
-def test_offset_below_zero_is_kept(coordinator, group, topic, offset):
-    """kafkajs commits -2 and -1 for "earliest" and "latest", and a refusal would stop it."""
-    assert groups.offset_commit(coordinator, group, topic, offset) == 0
-    assert groups.offset_fetch(coordinator, group, {topic: [0]})[topic, 0].offset == offset
-
-
 @pytest.mark.parametrize("what", [-1, 3, 99])
 def test_coordinator_of_an_unknown_kind_is_42(leader, group, what):
     assert groups.find_coordinator(leader, group, 1, what).error == 42
@@ -242,38 +151,6 @@ def test_coordinator_of_an_unknown_kind_is_42(leader, group, what):
 
 def test_share_coordinator_before_its_version_is_42(leader, group):
     assert groups.find_coordinator(leader, group, 5, kind=2).error == 42
-
-
-@pytest.mark.parametrize("producer", [(5, -1), (-1, 5)])
-def test_half_a_producer_is_42(leader, producer):
-    assert api.init_producer_id(leader, 3, producer=producer).error == 42
-
-
-def test_c43_transactional_id_that_is_empty_is_42(leader):
-    assert api.init_producer_id(leader, 1, txn="").error == 42
-
-
-@pytest.mark.parametrize("what, error", [(2, 114), (7, 115)])
-def test_describe_cluster_of_other_endpoints(leader, what, error):
-    w = api.writer(wire.DESCRIBE_CLUSTER, 1).i8(0).i8(what).tags()
-    r = leader.call(wire.DESCRIBE_CLUSTER, 1, w.done())
-    r.i32()
-    assert r.i16() == error
-
-
-@pytest.mark.parametrize("what, name, error", [
-    (4, "abc", 42), (4, "77", 42), (2, "a b", 17), (2, "no-such", 3), (99, "x", 42)])
-def test_configs_of_what_is_not_there(leader, what, name, error):
-    assert api.describe_configs(leader, what, name).error == error
-
-
-def test_groups_of_unknown_states_and_types_are_none(coordinator):
-    w = api.writer(wire.LIST_GROUPS, 5)
-    w.array(["NoSuchState"], w.string).array([], None).tags()
-    r = coordinator.call(wire.LIST_GROUPS, 5, w.done())
-    r.i32()
-    assert r.i16() == 0
-    assert r.uvarint() == 1, "an empty list"
 
 
 @pytest.mark.parametrize("size", [0, -1, -(1 << 31)])

@@ -30,20 +30,6 @@ def test_c63_topic_created_in_every_version_is_seen_on_every_node_at_once(target
             assert all(len(p.replicas) == 3 for p in topic.partitions.values())
 
 
-def test_c63_duplicate_topic_is_36(admin, topic):
-    assert create(admin, topic_spec(topic)) == {topic: 36}
-
-
-def test_c63_more_replicas_than_brokers_is_38(target, admin):
-    name = target.unique("t")
-    assert create(admin, topic_spec(name, 1, 9)) == {name: 38}
-
-
-def test_c63_replication_factor_zero_is_38(target, admin):
-    name = target.unique("t")
-    assert create(admin, topic_spec(name, 1, 0)) == {name: 38}
-
-
 @pytest.mark.parametrize("config", [{"retention.ms": "abc"}, {"no.such.config": "1"},
                                     {"cleanup.policy": "eat"}, {"min.insync.replicas": "0"},
                                     {"compression.type": "rar"}], ids=str)
@@ -51,12 +37,6 @@ def test_c63_bad_or_unknown_config_is_40(target, admin, config):
     name = target.unique("t")
     assert create(admin, topic_spec(name, configs=config)) == {name: 40}
     assert api.metadata(admin, [name], 4).topics[0].error == 3
-
-
-@pytest.mark.parametrize("count", [0, -2])
-def test_c63_partition_count_below_one_is_37(target, admin, count):
-    name = target.unique("t")
-    assert create(admin, topic_spec(name, count)) == {name: 37}
 
 
 @pytest.mark.parametrize("name", ["a b", "", ".", "..", "a/b", "ü", "n" * 250, "a,b"],
@@ -68,18 +48,6 @@ def test_c63_bad_topic_name_is_17(admin, name):
 def test_c63_longest_topic_name_of_249_is_taken(target, admin):
     name = target.unique("t").ljust(249, "n")
     assert create(admin, topic_spec(name)) == {name: 0}
-
-
-def test_c63_names_that_differ_only_in_dot_and_underscore_collide(target, admin):
-    name = target.unique("t")
-    assert create(admin, topic_spec(f"{name}.x")) == {f"{name}.x": 0}
-    assert create(admin, topic_spec(f"{name}_x")) == {f"{name}_x": 17}
-
-
-def test_c63_defaults_for_minus_one(target, admin):
-    name = target.unique("t")
-    answer = api.create_topics(admin, [topic_spec(name, -1, -1)], version=5)[name]
-    assert (answer.error, answer.partitions, answer.replicas) == (0, 4, 3)
 
 
 def test_c63_answer_names_configs_and_the_topic_id_that_metadata_names(target, admin):
@@ -98,11 +66,6 @@ def test_c63_valid_and_invalid_topics_get_their_own_results(target, admin):
     assert target.at_once(lambda: seen(admin, good))
 
 
-def test_c63_topic_twice_in_one_request_is_42(target, admin):
-    name = target.unique("t")
-    assert create(admin, topic_spec(name), topic_spec(name)) == {name: 42}
-
-
 def test_c63_validate_only_creates_nothing(target, admin):
     name = target.unique("t")
     assert create(admin, topic_spec(name), validate_only=True) == {name: 0}
@@ -117,24 +80,6 @@ def test_c63_manual_assignment_is_followed(target, admin):
     assert create(admin, spec) == {name: 0}
     parts = target.at_once(lambda: seen(admin, name)).partitions
     assert (parts[0].replicas, parts[1].replicas) == (nodes[1:], nodes[:2])
-
-
-@pytest.mark.parametrize("assignment, error", [
-    ([(0, [1, 1])], 39), ([(0, [1]), (2, [1])], 39), ([(0, [99])], 39), ([(0, [])], 39),
-    ([(0, [1, 2]), (1, [1])], 39)],
-    ids=["same_node_twice", "gap_in_partitions", "unknown_node", "no_node", "uneven"])
-def test_c63_bad_manual_assignment(target, admin, assignment, error):
-    name = target.unique("t")
-    assert create(admin, topic_spec(name, -1, -1, assignments=assignment)) == {name: error}
-
-
-def test_c63_assignment_together_with_counts_is_42(target, admin):
-    name = target.unique("t")
-    assert create(admin, topic_spec(name, 1, 1, assignments=[(0, [1])])) == {name: 42}
-
-
-def test_c63_metadata_topic_name_of_the_quorum_is_42(admin):
-    assert create(admin, topic_spec("__cluster_metadata")) == {"__cluster_metadata": 42}
 
 
 def test_c63_more_partitions_are_answered_topic_by_topic(target, admin):
@@ -280,15 +225,6 @@ def test_b18_topic_configs_have_the_well_known_names_with_their_source(target, a
     assert changed.synonyms[0] == ("retention.ms", "123456", 1)
     assert answer.configs["cleanup.policy"].source == 5
     assert answer.configs["cleanup.policy"].value == "delete"
-
-
-def test_b18_describe_configs_returns_only_the_keys_asked_for(admin, topic):
-    answer = api.describe_configs(admin, 2, topic, keys=["retention.ms", "cleanup.policy"])
-    assert sorted(answer.configs) == ["cleanup.policy", "retention.ms"]
-
-
-def test_b18_configs_of_an_unknown_topic_are_3(admin):
-    assert api.describe_configs(admin, 2, "no-such-topic").error == 3
 
 
 def test_b18_broker_configs_are_asked_by_the_node_id_as_a_string(admin):

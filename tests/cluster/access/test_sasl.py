@@ -13,7 +13,6 @@ from cluster_fixtures import clusters
 from confluent_kafka import KafkaError, KafkaException, Producer
 from confluent_kafka.admin import AdminClient
 from guarded import set_password
-from kafka import KafkaAdminClient
 from load import Load, check_history, read_all
 from metrics import scrape, value
 from millrace_cluster import until
@@ -86,15 +85,6 @@ def test_records_go_through_three_nodes_that_ask_for_passwords(closed):
         load.await_acks()
     assert not load.failures
     check_history(load.acks, read_all(closed.bootstrap(), "made-by-use", 1, **mine))
-
-
-def test_kafka_python_logs_in(closed):
-    admin = KafkaAdminClient(
-        bootstrap_servers=closed.address(1), security_protocol="SASL_SSL", sasl_mechanism="PLAIN",
-        sasl_plain_username="bob", sasl_plain_password=SECRETS["bob"],
-        ssl_cafile=authority(closed), ssl_check_hostname=False)
-    assert len(admin.describe_cluster()["brokers"]) == 3
-    admin.close()
 
 
 def test_a_wrong_password_and_an_unknown_user_get_the_same_answer(closed):

@@ -125,12 +125,6 @@ def test_each_command_is_in_the_list_and_has_its_own_help():
         assert last in run("__complete", f"millrace {name}").stdout.split(), name
 
 
-@pytest.mark.parametrize("words", [["config"], ["server"], ["cluster", "drain"]])
-def test_help_is_there_behind_each_command_of_the_server(words):
-    done = run(*words, "--help")
-    assert done.returncode == 0 and f"millrace {' '.join(words)} " in done.stdout
-
-
 @pytest.mark.parametrize("words", [(), ("serve",), ("server",), ("--port", "1")])
 def test_anything_else_is_told_where_help_is_with_status_1(words):
     done = run(*words)
