@@ -22,3 +22,11 @@ def sample_records(seed, count=40, big=False):
     if big:
         out.append((b"big", os.urandom(BIG // 2) + b"z" * (BIG // 2), [], base + count))
     return out
+
+
+def records_for(seed, **fields):
+    """Returns the sample records without null headers, and without those whose key and value are
+    both null. aiokafka and kafka-python cannot send them."""
+    return [(key, value, [h for h in headers if h[1] is not None], timestamp)
+            for key, value, headers, timestamp in sample_records(seed, **fields)
+            if (key, value) != (None, None)]

@@ -16,7 +16,7 @@ from aiokafka.errors import (InvalidReplicationFactorError, InvalidTopicError,
                              for_code)
 from aiokafka.structs import OffsetAndMetadata
 
-from scenario import CODECS, sample_records
+from scenario import CODECS, records_for
 
 LIMIT_S = 60
 SETTLE_S = 20
@@ -103,14 +103,6 @@ async def send(producer, topic, records, partition=0):
     sent = [await producer.send(topic, value, key, partition, timestamp, headers)
             for key, value, headers, timestamp in records]
     return [await one for one in sent]
-
-
-def records_for(seed, **fields):
-    """Returns the sample records without null headers, and without those whose key and value are
-    both null. This client cannot send them."""
-    return [(key, value, [h for h in headers if h[1] is not None], timestamp)
-            for key, value, headers, timestamp in sample_records(seed, **fields)
-            if (key, value) != (None, None)]
 
 
 def as_sent(messages):

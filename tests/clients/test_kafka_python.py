@@ -8,16 +8,8 @@ from kafka.errors import (InvalidProducerEpochError, KafkaError, MessageSizeTooL
                           NoOffsetForPartitionError, ProducerFencedError, TopicAlreadyExistsError)
 from kafka.structs import OffsetAndMetadata
 
-from scenario import CODECS, sample_records
+from scenario import CODECS, records_for
 from target import until
-
-
-def records_for(seed, **fields):
-    """Returns the sample records without null headers, and without those whose key and value are
-    both null. This client cannot send them."""
-    return [(key, value, [h for h in headers if h[1] is not None], timestamp)
-            for key, value, headers, timestamp in sample_records(seed, **fields)
-            if (key, value) != (None, None)]
 
 
 @pytest.fixture

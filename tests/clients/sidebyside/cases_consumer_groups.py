@@ -3,17 +3,12 @@ import struct
 import time
 import uuid
 
+from cases_admin import versions
+
 KEEP = {"instance_id": None, "rack_id": None, "rebalance_timeout_ms": -1,
         "subscribed_topic_names": None, "subscribed_topic_regex": None, "server_assignor": None,
         "topic_partitions": None}
 SETTLE_S = 15
-
-
-def versions(name):
-    def mark(function):
-        function.api = name
-        return function
-    return mark
 
 
 class Group:
