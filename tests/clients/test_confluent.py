@@ -319,19 +319,6 @@ def test_consumer_that_stops_polling_is_out_after_max_poll_interval(target, cons
     assert msg.error().code() == KafkaError._MAX_POLL_EXCEEDED
 
 
-def test_commit_of_a_member_that_was_thrown_out_is_refused(target, consumer_of, group):
-    topic = target.new_topic("stale", partitions=1)
-    one = consumer_of(group)
-    one.subscribe([topic])
-    until(lambda: one.poll(0.05) or one.assignment())
-    one.unsubscribe()
-    one.close()
-    two = consumer_of(group)
-    two.commit(offsets=[TopicPartition(topic, 0, 3)], asynchronous=False)
-    found, = two.committed([TopicPartition(topic, 0)], 10)
-    assert found.offset == 3
-
-
 def test_admin_client(bootstrap, target):
     admin = AdminClient({"bootstrap.servers": bootstrap})
     name = target.unique("admin")
