@@ -144,6 +144,7 @@ include(cli/version.cmake)
 add_executable(millrace cli/main.c)
 add_dependencies(millrace generated)
 target_link_libraries(millrace PRIVATE mr_cli)
+include(deploy/hardening.cmake)
 include(deploy/install.cmake)
 
 # Without cmocka there are no tests by default, so that a build needs the libraries alone.

@@ -2,6 +2,7 @@
 """The Debian package, the tarball and `cmake --install`, each used in a clean root."""
 import os
 import pathlib
+import platform
 import re
 import shutil
 import sys
@@ -92,6 +93,32 @@ class Packages(unittest.TestCase):
             self.assertTrue((share / "doc/millrace" / page.relative_to(TOP)).exists(), page)
         for released in ("README.md", "operations.md", "security.md", "screenshots"):
             self.assertTrue((share / "doc/millrace/deploy" / released).exists(), released)
+
+    @unittest.skipUnless(platform.machine() == "x86_64", "it reads the instructions of x86-64")
+    def test_the_packaged_program_is_hardened(self):
+        """libraft is hardened by itself, so this looks at the handlers of requests. The package
+        has no names of functions; the program from which it was made has."""
+        (deb,) = self.shared.glob("*.deb")
+        output("dpkg-deb", "-x", deb, self.work / "unpacked")
+        program = self.work / "unpacked/usr/bin/millrace"
+        headers = output("readelf", "-W", "--program-headers", "--dynamic", program)
+        for wanted in r"GNU_RELRO", r"GNU_STACK .* RW ", r"Flags:.* NOW", r"Flags:.* PIE":
+            self.assertRegex(headers, wanted)
+        code = output("objdump", "-d", "--no-show-raw-insn", program)
+        at = dict(re.findall(r"^ *([0-9a-f]+):\t(.*)$", code, re.M))
+        symbols = output("nm", "-S", self.source / "build-package/millrace")
+        handlers = [[at.get(f"{address:x}", "") for address in
+                     range(int(start, 16), int(start, 16) + int(size, 16))]
+                    for start, size in re.findall(r"^(\w+) (\w+) T handle_", symbols, re.M)]
+        self.assertGreater(len(handlers), 80)
+        self.assertEqual({handler[0].strip() for handler in handlers}, {"endbr64"})
+        called = set(re.findall(r"<(\w+)@plt>", " ".join(map(" ".join, handlers))))
+        self.assertIn("__stack_chk_fail", called)
+        self.assertNotIn("snprintf", called)
+        self.assertIn("__snprintf_chk", called)
+        # A larger frame is taken page by page, so that it cannot jump over the guard page.
+        frames = [int(size, 16) for size in re.findall(r"sub +\$0x([0-9a-f]{1,8}),%rsp", code)]
+        self.assertEqual(max(frames), 4096)
 
     @unittest.skipUnless(shutil.which("systemd-analyze"), "systemd is not installed")
     def test_systemd_accepts_the_units_and_finds_the_service_confined(self):
