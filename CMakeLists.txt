@@ -15,7 +15,9 @@ endif()
 set(CMAKE_C_STANDARD 17)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
-set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g")
+# Lines and functions are enough for a backtrace or a profile, and are quicker to compile.
+# The build type Debug has the variables, too.
+set(CMAKE_C_FLAGS_RELWITHDEBINFO "-O2 -g1")
 add_compile_definitions(_GNU_SOURCE _FILE_OFFSET_BITS=64)
 add_compile_options(-Wall -Wextra -Wshadow -fno-strict-aliasing -fno-omit-frame-pointer)
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
@@ -140,6 +142,18 @@ target_include_directories(mr_broker SYSTEM PRIVATE ${LOADED_INCLUDE_DIRS})
 millrace_library(mr_cli "${CLI_SOURCES}")
 target_link_libraries(mr_cli INTERFACE mr_broker)
 include(cli/version.cmake)
+
+# Most files of a folder read the same large headers. proto/base/logging.h cannot be among them,
+# because it names its source file. A compiler's cache works better without precompiled headers, and
+# clang's build does without them to show that each file includes what it uses.
+if(CMAKE_C_COMPILER_ID STREQUAL GNU AND NOT CMAKE_C_COMPILER_LAUNCHER)
+  target_precompile_headers(mr_replication PRIVATE replication/log/log.h)
+  target_precompile_headers(mr_coord PRIVATE coord/image/image.h proto/base/arena.h)
+  target_precompile_headers(mr_broker PRIVATE broker/core/config/config.h broker/core/net/net.h
+    broker/core/net/tls_client.h broker/subsystem.h coord/quorum/quorum.h replication/replicas.h
+    <proto/messages.h>)
+  target_precompile_headers(mr_cli PRIVATE cli/client/cluster.h cli/output/say.h)
+endif()
 
 add_executable(millrace cli/main.c)
 add_dependencies(millrace generated)
