@@ -7,7 +7,7 @@ import time
 import urllib.request
 
 from confluent_kafka import Producer
-from millrace_cluster import Cluster
+from millrace_cluster import Production
 from raw import api, groups, wire
 from scale import cpu_ms
 
@@ -18,7 +18,7 @@ LISTS = ("cluster", "topics", "topics?filter=99", "topics?sort=-size_bytes", "pa
 SEARCHES = ("key=none", "text=none", "text=none&from=oldest", "json=.order.id==-1")
 
 
-def fill(cluster: Cluster, count: int) -> None:
+def fill(cluster: Production, count: int) -> None:
     with cluster.connect(1, timeout_s=120) as conn:
         for first in range(0, count, A_REQUEST):
             names = [f"t{i}" for i in range(first, min(first + A_REQUEST, count))]
@@ -31,7 +31,7 @@ def fill(cluster: Cluster, count: int) -> None:
                         other.receive(wire.OFFSET_COMMIT, 2, number)
 
 
-def write(cluster: Cluster, megabytes: int, partitions: int) -> None:
+def write(cluster: Production, megabytes: int, partitions: int) -> None:
     cluster.create_topic("large", partitions, 1)
     producer = Producer({"bootstrap.servers": cluster.bootstrap(), "acks": 1})
     words = " ".join(f"word{i}" for i in range(130))
@@ -42,7 +42,7 @@ def write(cluster: Cluster, megabytes: int, partitions: int) -> None:
     producer.flush()
 
 
-def measure(cluster: Cluster, path: str, rounds: int) -> None:
+def measure(cluster: Production, path: str, rounds: int) -> None:
     times, before = [], cpu_ms(cluster)
     for _ in range(rounds):
         began = time.monotonic()
@@ -60,7 +60,7 @@ def main() -> None:
     parser.add_argument("--mb", type=int, default=500, help="of the topic that is searched")
     parser.add_argument("--partitions", type=int, default=12, help="of that topic")
     args = parser.parse_args()
-    with tempfile.TemporaryDirectory() as folder, Cluster(folder) as cluster:
+    with tempfile.TemporaryDirectory() as folder, Production(folder) as cluster:
         cluster.up(3)
         write(cluster, args.mb, args.partitions)
         fill(cluster, args.count)

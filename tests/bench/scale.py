@@ -18,7 +18,7 @@ from collections.abc import Callable
 
 import crowds
 import scale_plot
-from millrace_cluster import Cluster, until
+from millrace_cluster import Production, until
 from raw import api
 from raw.records import batch
 
@@ -35,23 +35,23 @@ def note(title: str, axis: str, size: int, value: float) -> None:
     print(f"{size:7,} {axis:18} {title:44} {value:8.2f}", flush=True)
 
 
-def pids(cluster: Cluster) -> list[int]:
+def pids(cluster: Production) -> list[int]:
     return [cluster.pid(node) for node in cluster.ids()]
 
 
-def cpu_ms(cluster: Cluster) -> float:
+def cpu_ms(cluster: Production) -> float:
     """Reads each process's CPU clock, which is exact; /proc counts in steps of 10 ms."""
     return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids(cluster)) * 1000
 
 
-def cost_ms(cluster: Cluster, work: Callable[[], object], times: int = 1) -> float:
+def cost_ms(cluster: Production, work: Callable[[], object], times: int = 1) -> float:
     before = cpu_ms(cluster)
     for _ in range(times):
         work()
     return (cpu_ms(cluster) - before) / times
 
 
-def create(cluster: Cluster, names: list[str], partitions: int = 1) -> None:
+def create(cluster: Production, names: list[str], partitions: int = 1) -> None:
     with cluster.connect(1, timeout_s=300) as conn:
         for at in range(0, len(names), A_REQUEST):
             specs = [api.topic_spec(name, partitions, len(cluster.ids()))
@@ -60,7 +60,7 @@ def create(cluster: Cluster, names: list[str], partitions: int = 1) -> None:
             assert {answer.error for answer in answers.values()} == {0}
 
 
-def delete(cluster: Cluster, names: list[str]) -> None:
+def delete(cluster: Production, names: list[str]) -> None:
     """Returns when the folders are gone."""
     with cluster.connect(1, timeout_s=300) as conn:
         for at in range(0, len(names), A_REQUEST):
@@ -69,7 +69,7 @@ def delete(cluster: Cluster, names: list[str]) -> None:
         until(lambda n=node: not any(cluster.data(n).glob("*-delete*")), 300, "deleted folders")
 
 
-def records_and_rest(cluster: Cluster, axis: str, size: int) -> None:
+def records_and_rest(cluster: Production, axis: str, size: int) -> None:
     """Measures idle CPU, then records of 100 bytes with acks=all, sent one at a time."""
     record, waits = batch([bytes(100)]), []
     time.sleep(SETTLE_S)
@@ -84,7 +84,7 @@ def records_and_rest(cluster: Cluster, axis: str, size: int) -> None:
     print(f"{'':27}median latency {statistics.median(waits) * 1000:.2f} ms")
 
 
-def over_partitions(cluster: Cluster, sizes: list[int]) -> None:
+def over_partitions(cluster: Production, sizes: list[int]) -> None:
     """Each partition has its own topic, which is the more expensive case."""
     cluster.up(3).create_topic("busy")
     names, created_ms = [f"idle.{i}" for i in range(sizes[-1])], 0.0
@@ -107,7 +107,7 @@ def over_partitions(cluster: Cluster, sizes: list[int]) -> None:
           f"new leaders of the quorum: {logs.count('this node leads the quorum') - 1}")
 
 
-def over_connections(cluster: Cluster, sizes: list[int]) -> None:
+def over_connections(cluster: Production, sizes: list[int]) -> None:
     leader = cluster.leader(cluster.up(3).create_topic("busy"))
     with contextlib.ExitStack() as stack:
         for before, size in zip([0, *sizes], sizes):
@@ -116,7 +116,7 @@ def over_connections(cluster: Cluster, sizes: list[int]) -> None:
             records_and_rest(cluster, "idle connections", size)
 
 
-def over_members(cluster: Cluster, sizes: list[int]) -> None:
+def over_members(cluster: Production, sizes: list[int]) -> None:
     topic = cluster.up(3).create_topic("read", 100)
     for size in sizes:
         with contextlib.ExitStack() as stack:
@@ -135,7 +135,7 @@ def over_members(cluster: Cluster, sizes: list[int]) -> None:
         print(f"{'':27}memory of the largest node {memory_kb / 1000:.0f} MB")
 
 
-def start(cluster: Cluster, sizes: list[int]) -> None:
+def start(cluster: Production, sizes: list[int]) -> None:
     """The partitions are empty, and their files are in the page cache."""
     cluster.up(1)
     for i in range(100):
@@ -173,7 +173,7 @@ def main() -> None:
     for part in args.only.split(","):
         measure, sizes = PARTS[part]
         with (tempfile.TemporaryDirectory(prefix="bench-scale-", dir=args.dir) as folder,
-              Cluster(pathlib.Path(folder) / "cluster", deleted_topic_retention_ms=1,
+              Production(pathlib.Path(folder) / "cluster", deleted_topic_retention_ms=1,
                       group_initial_rebalance_delay_ms=0) as cluster):
             measure(cluster, [size for size in sizes if size <= args.most])
     if args.plot:

@@ -1,7 +1,15 @@
-"""Cluster fixtures. The nodes end with the test, and a fault inside a node fails the test."""
+"""Cluster fixtures. The nodes end with the test, and a fault inside a node fails the test.
+
+The nodes are calm (calm.py). A test or a file whose subject is a timer, a disk or the balancer has
+the mark `production`, and gets production's settings and a real disk.
+"""
+import pathlib
+import shutil
+
 import pytest
 
-from millrace_cluster import Cluster
+from calm import calm_folder
+from millrace_cluster import Cluster, Production
 
 LOG_SHOWN = 4000
 
@@ -17,30 +25,44 @@ def pytest_runtest_makereport(item, call):
 FAILED = pytest.StashKey()
 
 
-def clusters(folder, has_failed):
+def pytest_configure(config):
+    config.addinivalue_line("markers", "production: production's timers and a real disk")
+
+
+def is_production(request):
+    return request.node.get_closest_marker("production") is not None
+
+
+def clusters(folder, has_failed, production=False):
     """The body of a fixture: yields make(count, **settings), then fails if a node had a fault."""
-    made = []
+    made, faults = [], []
+    kind, memory = (Production, None) if production else (Cluster, calm_folder())
 
     def make(count=3, **settings):
-        cluster = Cluster(folder / f"cluster-{len(made)}", **settings)
+        cluster = kind(pathlib.Path(memory or folder) / f"cluster-{len(made)}", **settings)
         made.append(cluster)
         return cluster.up(count) if count else cluster
 
-    yield make
-    faults = []
-    for cluster in made:
-        found = cluster.faults()
-        faults += found
-        if found or has_failed():
-            show_logs(cluster)
-        cluster.end()
+    try:
+        yield make
+        for cluster in made:
+            found = cluster.faults()
+            faults += found
+            if found or has_failed():
+                show_logs(cluster)
+    finally:
+        for cluster in made:
+            cluster.end()
+        if memory:
+            shutil.rmtree(memory, ignore_errors=True)
     assert not faults, "\n".join(faults)
 
 
 @pytest.fixture
 def make_cluster(request, tmp_path):
     """make_cluster(count, **settings) returns a running cluster. A test may make several."""
-    yield from clusters(tmp_path, lambda: request.node.stash.get(FAILED, False))
+    yield from clusters(tmp_path, lambda: request.node.stash.get(FAILED, False),
+                        is_production(request))
 
 
 @pytest.fixture
@@ -56,7 +78,8 @@ def settings():
 
 @pytest.fixture(scope="module")
 def shared_nodes(request, settings, tmp_path_factory):
-    made = clusters(tmp_path_factory.mktemp("shared"), lambda: request.session.testsfailed)
+    made = clusters(tmp_path_factory.mktemp("shared"), lambda: request.session.testsfailed,
+                    is_production(request))
     yield next(made)(3, **settings)
     for _ in made:
         pass
@@ -65,16 +88,19 @@ def shared_nodes(request, settings, tmp_path_factory):
 @pytest.fixture
 def shared(shared_nodes):
     """Three nodes that the tests of a file share. Each test must leave all of them running. A
-    failed test may not have, so the nodes are brought up again before the next one."""
+    failed test may not have, so the nodes are brought up again before the next one. It begins
+    with nodes that agree, and reads their logs from there on."""
     if any(shared_nodes.state(node) != "running" for node in shared_nodes.ids()):
         for node in shared_nodes.ids():
             if shared_nodes.state(node) == "paused":
                 shared_nodes.resume(node)
-        shared_nodes.run("up")
+        shared_nodes.up_again()
     shared_nodes.wanted_down.clear()
+    shared_nodes.settle_if_open()
+    shared_nodes.mark()
     return shared_nodes
 
 
 def show_logs(cluster):
     for node in cluster.ids():
-        print(f"\n---- the end of node {node}'s log\n{cluster.log(node)[-LOG_SHOWN:]}")
+        print(f"\n---- the end of node {node}'s log\n{cluster.whole_log(node)[-LOG_SHOWN:]}")

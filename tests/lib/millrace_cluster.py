@@ -1,5 +1,6 @@
 """A Millrace cluster for a test. Runs deploy/cluster as a user does, and queries the nodes."""
 import contextlib
+import functools
 import os
 import pathlib
 import re
@@ -7,34 +8,27 @@ import select
 import signal
 import subprocess
 import sys
-import time
 
+import waiting
+from calm import CALM
 from ports import port_block
 from raw import api, groups
-from raw.wire import Closed, Connection
+from raw.wire import AWAIT_IMAGE, Closed, Connection, Writer
+from waiting import SLOWER
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SCRIPT = str(ROOT / "deploy" / "cluster")
-SLOWER = int(os.environ.get("MILLRACE_TEST_SLOWER", "1"))  # multiplies timeouts (sanitizers)
 os.environ.setdefault("MILLRACE_TEST_WAITS", "1")  # nodes check proto/base/waiting.h
 BROKEN = re.compile(r"Sanitizer:|runtime error:|broken invariant")
 
 
-def until(attempt, timeout_s=20, what="the expected state"):
-    """Calls `attempt` until it returns a true value, and returns that value. Connection errors are
-    retried. Fails at once if a node exits unexpectedly."""
-    deadline = time.monotonic() + timeout_s * SLOWER
-    while True:
-        try:
-            answer = attempt()
-        except (OSError, Closed):
-            answer = None
-        if answer:
-            return answer
-        assert time.monotonic() < deadline, f"{what} did not come within {timeout_s * SLOWER} s"
-        ended = [f"node {n} of {c.dir}" for c in Cluster.live_ones for n in c.ended_unasked()]
-        assert not ended, f"waiting for {what}, and {ended} ended"
-        time.sleep(0.02)
+def no_node_has_ended(what):
+    ended = [f"node {n} of {c.dir}" for c in Cluster.live_ones for n in c.ended_unasked()]
+    assert not ended, f"waiting for {what}, and {ended} ended"
+
+
+waiting.WATCHES.append(no_node_has_ended)
+until = functools.partial(waiting.until, passing=(OSError, Closed))  # nodes come and go
 
 
 class ScriptFailed(Exception):
@@ -42,7 +36,10 @@ class ScriptFailed(Exception):
 
 
 class Cluster:
+    profile = CALM  # `settings` win over it
     live_ones = []
+    is_configured_by_env = False
+    marks = {}  # node -> where its log is read from
 
     def __init__(self, folder, **settings):
         self.dir = pathlib.Path(folder)
@@ -58,7 +55,8 @@ class Cluster:
 
     def run(self, *words, timeout_s=120, env=None):
         """Runs the script and returns its output. `env` adds variables for nodes it starts."""
-        sets = [w for k, v in self.settings.items() for w in ("--set", f"{k}={v}")]
+        self.is_configured_by_env |= any(name.startswith("KAFKA_") for name in env or ())
+        sets = [w for k, v in (self.profile | self.settings).items() for w in ("--set", f"{k}={v}")]
         done = subprocess.run(  # the python3 of PATH may be a wrapper that is slow to start
             [sys.executable, "-S", SCRIPT, "--dir", str(self.dir), "--port", str(self.port), *sets,
              *map(str, words)],
@@ -73,6 +71,7 @@ class Cluster:
     def up(self, count=3):
         self.run("up", count)
         Cluster.live_ones.append(self)
+        self.settle_if_open()
         return self
 
     def kill(self, node):
@@ -87,10 +86,12 @@ class Cluster:
         """Starts all nodes that are not running."""
         self.run("up")
         self.wanted_down.clear()
+        self.settle_if_open()
 
     def start(self, node, env=None):
         self.run("start", node, env=env)
         self.wanted_down.discard(node)
+        self.settle_if_open(node)
 
     def start_only(self, node, env=None):
         """Start it without waiting until it serves."""
@@ -103,6 +104,28 @@ class Cluster:
 
     def resume(self, node):
         self.run("resume", node)
+
+    def settle(self, witness=None):
+        """The barrier: waits until every running broker that `witness` takes for live has taken
+        over the roles of the newest metadata that any of them has."""
+        def applied(node, index):
+            with self.connect(node, timeout_s=5) as conn:
+                answer = conn.call(AWAIT_IMAGE, 0, Writer(True).i64(index).tags().done())
+            return answer.i64() if answer.i16() == 0 else -1
+
+        def look():
+            running = [node for node in self.live() if self.state(node) == "running"]
+            nodes = self.active(witness or running[0]) & set(running)
+            newest = max((applied(node, 0) for node in nodes), default=-1)
+            return newest >= 0 and all(applied(node, newest) >= newest for node in nodes)
+        until(look, what="the same metadata on all nodes")
+
+    def settle_if_open(self, witness=None):
+        """Only nodes may ask for the barrier, so a cluster with logins or ACLs goes without it."""
+        text = "".join(path.read_text() for path in self.dir.glob("node-*/server.properties"))
+        closed = re.search(r"(?m)^(authorizer|listener\.|inter\.broker)|SSL|SASL", text)
+        if not closed and not self.is_configured_by_env:
+            self.settle(witness)
 
     def end(self):
         """Kills all running nodes."""
@@ -146,7 +169,16 @@ class Cluster:
         return "paused" if stat[0] in "Tt" else "running"
 
     def log(self, node):
-        return (self.dir / f"node-{node}" / "log").read_text(errors="replace")
+        """What the node has logged since the last mark()."""
+        return self.whole_log(node, self.marks.get(node, 0))
+
+    def whole_log(self, node, start=0):
+        return (self.dir / f"node-{node}" / "log").read_bytes()[start:].decode(errors="replace")
+
+    def mark(self):
+        """From now on, log() leaves out what was logged before."""
+        self.marks = {int(path.parent.name.removeprefix("node-")): path.stat().st_size
+                      for path in self.dir.glob("node-*/log")}
 
     def data(self, node):
         return self.dir / f"node-{node}" / "data"
@@ -158,10 +190,10 @@ class Cluster:
         """Lists nodes that exited unexpectedly, sanitizer reports and failed checks."""
         out = [f"node {n} ended" for n in self.ended_unasked()]
         for node in self.ids():
-            found = BROKEN.search(self.log(node))
+            found = BROKEN.search(self.whole_log(node))
             if found:
                 start = max(found.start() - 200, 0)
-                out.append(f"node {node} said: {self.log(node)[start:][:3000]}")
+                out.append(f"node {node} said: {self.whole_log(node)[start:][:3000]}")
         return out
 
     # ---- queries
@@ -247,3 +279,8 @@ class Cluster:
         assert answer.error == 0, f"CreateTopics {name}: {answer.error} {answer.message}"
         self.await_isr(name, replicas)
         return name
+
+
+class Production(Cluster):
+    """A cluster with production's settings, for what measures or harms real time and disks."""
+    profile = {}

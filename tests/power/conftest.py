@@ -8,7 +8,7 @@ TESTS = pathlib.Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(TESTS / "cluster"), str(TESTS / "lib"), str(TESTS / "clients")]
 
 from disks import Disk  # noqa: E402
-from millrace_cluster import Cluster  # noqa: E402
+from millrace_cluster import Production  # noqa: E402
 
 DISK_MB = 192
 
@@ -16,7 +16,7 @@ DISK_MB = 192
 @pytest.fixture
 def powered(tmp_path):
     """Yields (cluster of three nodes, {node: disk})."""
-    cluster = Cluster(tmp_path / "cluster")
+    cluster = Production(tmp_path / "cluster")
     disks = {}
     try:
         for node in (1, 2, 3):

@@ -7,7 +7,7 @@ import pytest
 
 from disks import Disk
 from load import Load, check_history, read_all
-from millrace_cluster import Cluster, until
+from millrace_cluster import Production, until
 from raw import api
 
 PARTITIONS = 8
@@ -20,7 +20,7 @@ def two_folders(tmp_path, request):
     """Yields (cluster with two log folders per node, the disk under one folder of VICTIM).
     `request.param` is (name of that folder, more settings); the default is the second folder."""
     folder, settings = getattr(request, "param", ("second", {}))
-    cluster = Cluster(tmp_path / "cluster", log_dirs="data,second", **settings)
+    cluster = Production(tmp_path / "cluster", log_dirs="data,second", **settings)
     disk = Disk(tmp_path / "disk.img", cluster.dir / f"node-{VICTIM}" / folder, 96)
     try:
         yield cluster.up(3), disk

@@ -5,7 +5,7 @@ import re
 import subprocess
 
 from disks import Disk, run
-from millrace_cluster import Cluster, until
+from millrace_cluster import Production, until
 from raw import api, records
 
 BLOCK = 4096
@@ -42,7 +42,7 @@ def test_a_batch_whose_sync_failed_is_not_found_in_the_page_cache(tmp_path):
     with contextlib.ExitStack() as undo:
         run("mount", "-t", "tmpfs", "-o", "size=80m,huge=never", "tmpfs", below)
         undo.callback(run, "umount", "--lazy", below)
-        cluster = Cluster(tmp_path / "cluster", log_dirs="data,second", log_preallocate="true",
+        cluster = Production(tmp_path / "cluster", log_dirs="data,second", log_preallocate="true",
                           log_segment_bytes=1 << 20, log_dir_reserve_bytes=4096)
         disk = Disk(below / "disk.img", cluster.dir / "node-1" / "second", 32, BLOCK)
         undo.callback(disk.unmount)

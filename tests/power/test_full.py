@@ -13,7 +13,7 @@ from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, 
 from commands import BINARY
 from disks import Disk
 from load import Load, check_history, read_all, read_messages
-from millrace_cluster import Cluster, until
+from millrace_cluster import Production, until
 from raw import api, records
 from tiers import Tier, tier_settings
 
@@ -107,7 +107,7 @@ def test_a_disk_that_filled_while_the_store_was_gone_empties_itself(tmp_path):
     """The cache is full, too, and gives way."""
     settings = tier_settings(tmp_path / "store") | {"remote_storage_object_bytes": 1 << 20,
                                                     "remote_storage_chunk_bytes": 1 << 19}
-    cluster = Cluster(tmp_path / "cluster", log_dir_reserve_bytes=1 << 20, **settings)
+    cluster = Production(tmp_path / "cluster", log_dir_reserve_bytes=1 << 20, **settings)
     tier, values = Tier(cluster, tmp_path / "store"), []
 
     def send():

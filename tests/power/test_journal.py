@@ -10,7 +10,7 @@ from backups import BINARY, millrace
 from disks import Disk
 from load import Load, check_history, read_all
 from metrics import scrape
-from millrace_cluster import Cluster, until
+from millrace_cluster import Production, until
 from test_power import ROUNDS, power_cycle
 
 PARTITIONS = 20
@@ -20,7 +20,7 @@ JOURNAL_BYTES = 1 << 20
 @contextlib.contextmanager
 def single(tmp_path, **settings):
     """Yields (cluster, {1: its disk}, topic)."""
-    cluster = Cluster(tmp_path / "cluster", log_journal_after_flushes=0, **settings)
+    cluster = Production(tmp_path / "cluster", log_journal_after_flushes=0, **settings)
     with contextlib.ExitStack() as undo:
         disk = Disk(tmp_path / "disk.img", cluster.data(1), 192)
         undo.callback(disk.unmount)

@@ -5,7 +5,7 @@ import os
 
 import pytest
 
-from millrace_cluster import SLOWER, Cluster, until
+from millrace_cluster import SLOWER, Production, until
 from raw import api, records, wire
 from slow_disk import SlowDisk
 
@@ -21,7 +21,7 @@ pytestmark = pytest.mark.skipif(not os.path.exists("/dev/fuse"), reason="this ke
 @pytest.fixture
 def slow(tmp_path):
     """Yields (a cluster that is not up yet, the disk with the logs of node 1)."""
-    cluster = Cluster(tmp_path / "cluster", log_dirs="logs", metadata_log_dir="metadata",
+    cluster = Production(tmp_path / "cluster", log_dirs="logs", metadata_log_dir="metadata",
                       num_network_threads=1, log_dir_reserve_bytes=4096,
                       broker_slow_detection_enable="false")
     disk = SlowDisk(tmp_path, cluster.dir / "node-1" / "logs", 256)

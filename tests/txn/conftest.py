@@ -1,29 +1,17 @@
-"""One cluster for all tests. A fault inside a node fails the run."""
+"""One cluster for the tests of a file. A fault inside a node fails the run."""
 import itertools
 import os
 import uuid
 
 import pytest
 
-from millrace_cluster import Cluster
-
-LOG_SHOWN = 4000
-
-
-@pytest.fixture(scope="session")
-def cluster(request, tmp_path_factory):
-    with Cluster(tmp_path_factory.mktemp("txn")) as nodes:
-        nodes.up(3)
-        yield nodes
-        faults = nodes.faults()
-        if faults or request.session.testsfailed:
-            for node in nodes.ids():
-                print(f"\n---- the end of node {node}'s log\n{nodes.log(node)[-LOG_SHOWN:]}")
-        nodes.end()
-        assert not faults, "\n".join(faults)
-
-
+pytest_plugins = ["cluster_fixtures"]
 NUMBERS = itertools.count(1)
+
+
+@pytest.fixture(scope="module")
+def cluster(shared_nodes):
+    return shared_nodes
 
 
 @pytest.fixture

@@ -5,9 +5,10 @@ import time
 import pytest
 
 import txn
-from millrace_cluster import Cluster, until
+from millrace_cluster import until
 from raw import groups
 
+pytestmark = pytest.mark.production  # paused nodes lose their roles
 UNKNOWN_MEMBER = 25
 
 
@@ -149,10 +150,8 @@ def test_a_kept_connection_ends_a_new_transaction_after_the_coordinator_was_away
 
 
 @pytest.fixture
-def fresh(tmp_path):
-    with Cluster(tmp_path, group_initial_rebalance_delay_ms=0, auto_balance="false") as nodes:
-        yield nodes.up(3)
-        assert not nodes.faults()
+def fresh(make_cluster):
+    return make_cluster(3, group_initial_rebalance_delay_ms=0, auto_balance="false")
 
 
 def test_offsets_that_wait_for_the_last_transaction_are_refused_once_their_member_is_gone(

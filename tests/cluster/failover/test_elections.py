@@ -1,5 +1,4 @@
 """After crashes and lost disks, the most complete log leads."""
-import functools
 import os
 import shutil
 import signal
@@ -15,12 +14,6 @@ from raw import api
 PARTITIONS = 3  # each node is the preferred leader of one
 FIRST = "00000000000000000000.log"
 RARE_CHECKPOINTS = {"replica_high_watermark_checkpoint_interval_ms": 3_600_000}
-
-
-@pytest.fixture
-def make_cluster(make_cluster):
-    """Replicas stay where a test has put them."""
-    return functools.partial(make_cluster, auto_balance="false")
 
 
 def write(cluster, topic, numbers, partitions=PARTITIONS):

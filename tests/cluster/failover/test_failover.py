@@ -14,6 +14,7 @@ from raw import api, records, wire
 from raw.records import batch
 from raw.wire import Closed
 
+pytestmark = pytest.mark.production  # paused nodes lose their roles
 PARTITIONS = 6
 FETCH_WAIT_S = 1  # more than replica.fetch.wait.max.ms
 

@@ -209,7 +209,7 @@ def writing_threads(cluster, node, load):
 
 @pytest.mark.skipif(not os.path.exists("/proc/self/io"), reason="this kernel counts no writes")
 def test_num_replica_fetchers_spreads_one_leader_over_threads_and_changes_under_load(make_cluster):
-    cluster = make_cluster(3, num_network_threads=4, auto_balance="false")
+    cluster = make_cluster(3, num_network_threads=4)
     partitions = 40
     with cluster.connect(1) as conn:
         spec = api.topic_spec("lanes", -1, -1, [(p, [1, 2, 3]) for p in range(partitions)])
@@ -254,8 +254,7 @@ def relay():
 
 
 def test_no_idle_connection_or_new_image_hides_that_one_gets_no_records(make_cluster, relay):
-    cluster = make_cluster(3, num_replica_fetchers=2, replica_fetch_wait_max_ms=100,
-                           auto_balance="false")
+    cluster = make_cluster(3, num_replica_fetchers=2, replica_fetch_wait_max_ms=100)
     relay.broker = "127.0.0.1", cluster.port
     cluster.stop(1)
     cluster.settings["advertised.listeners"] = f"PLAINTEXT://127.0.0.1:{relay.server_address[1]}"

@@ -17,13 +17,12 @@ NOT_LEADER, TIMED_OUT, PREFERRED_NOT_AVAILABLE, NOT_NEEDED = 6, 7, 80, 84
 SYNC_MS = 100
 HELD_MS = 500  # the followers stay behind on a slow machine, and still make progress
 PADDING = bytes(50000)  # it fills the window, so a follower gets one for each sync
-SETTINGS = {"replica_fetch_response_max_bytes": 40000, "log_journal_bytes": 0,
-            "auto_balance": "false", "broker_slow_detection_enable": "false"}
+SETTINGS = {"replica_fetch_response_max_bytes": 40000, "log_journal_bytes": 0}
 
 
 @pytest.fixture(scope="module")
 def settings():
-    return {**SETTINGS, "auto_leader_rebalance_enable": "false"}
+    return SETTINGS
 
 
 @pytest.fixture(scope="module", autouse=True)

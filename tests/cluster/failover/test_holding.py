@@ -3,11 +3,14 @@ import os
 import signal
 import time
 
+import pytest
+
 from load import Load, check_history, read_all
 from metrics import scrape
 from millrace_cluster import until
 from raw import records
 
+pytestmark = pytest.mark.production  # the journal runs only on a real disk
 PARTITIONS = 6
 
 

@@ -2,9 +2,12 @@
 import os
 import time
 
+import pytest
+
 from load import Load, check_history, read_all
 from members import Group
 
+pytestmark = pytest.mark.production  # the journal runs only on a real disk
 PARTITIONS = 6
 ROUNDS = int(os.environ.get("MILLRACE_KILL_ROUNDS", "6"))
 GROUP = "killed-group"

@@ -9,10 +9,13 @@ import random
 import threading
 import time
 
+import pytest
+
 from load import Load, check_history, read_all
 from millrace_cluster import SLOWER, until
 from raw import api
 
+pytestmark = pytest.mark.production  # paused nodes lose their roles
 ROUNDS = int(os.environ.get("MILLRACE_ROUNDS", "1"))
 TOPICS = min(100, 20 * ROUNDS)
 LEADERLESS_S = 5

@@ -9,6 +9,7 @@ from millrace_cluster import SLOWER, ScriptFailed
 from raw import api
 from raw.records import batch, batches
 
+pytestmark = pytest.mark.production  # paused nodes lose their roles
 PARTITIONS = 12
 BOUND_S = 20  # a stop that waits for no other node takes two or three seconds
 

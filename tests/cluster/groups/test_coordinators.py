@@ -9,6 +9,7 @@ import time
 
 import pytest
 
+from calm import PAUSED_STAY
 from load import Load
 from members import MOVED, Group
 from millrace_cluster import SLOWER, until
@@ -88,7 +89,7 @@ def test_c13_former_coordinator_that_stands_still_tells_nothing_old(make_cluster
     """A new broker takes groups over from a paused one that is not fenced and does not know of the
     move. Until it does, the new coordinator does not serve them. An OffsetFetch waits, and is
     refused only after a while: librdkafka's consumers hang after three refusals."""
-    cluster = make_cluster(3, broker_session_timeout_ms=20000 * SLOWER, **SETTINGS)
+    cluster = make_cluster(3, **PAUSED_STAY, **SETTINGS)
     topic = cluster.create_topic("handed-on", min_insync_replicas="2")
     former = next(n for n in cluster.ids() if n != cluster.controller())
     names = [f"g{i}" for i in range(150)]
@@ -120,6 +121,7 @@ def test_c13_former_coordinator_that_stands_still_tells_nothing_old(make_cluster
     waiting.close()
 
 
+@pytest.mark.production
 def test_who_asks_a_coordinator_without_lease_is_answered_when_it_has_one_again(make_cluster):
     """The election has one session timeout. After that, the node sends its clients away."""
     cluster = make_cluster(3, **SETTINGS, broker_session_timeout_ms=3000)
@@ -140,6 +142,7 @@ def test_who_asks_a_coordinator_without_lease_is_answered_when_it_has_one_again(
         assert (answer.error, answer.offsets[topic, 0].offset) == (0, 7)
 
 
+@pytest.mark.production
 def test_who_leaves_or_deletes_a_group_need_not_ask_twice(make_cluster):
     """librdkafka does not retry LeaveGroup and DeleteGroups. A member that could not leave stays
     until its session times out, and no client can commit for the group meanwhile."""

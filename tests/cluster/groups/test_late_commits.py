@@ -6,6 +6,7 @@ from members import MOVED
 from millrace_cluster import until
 from raw import consumer_groups, groups
 
+pytestmark = pytest.mark.production  # paused nodes lose their roles
 NOT_AVAILABLE = 15
 SESSION_MS = 300000
 

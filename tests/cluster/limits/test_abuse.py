@@ -20,13 +20,6 @@ REQUEST_MAX = 100 * 1024 * 1024  # socket.request.max.bytes
 
 
 @pytest.fixture(scope="module")
-def settings():
-    """A node that is demoted or has no lease closes its connections. A busy machine must not
-    cause that."""
-    return {"broker_session_timeout_ms": 4000, "broker_slow_detection_enable": "false"}
-
-
-@pytest.fixture(scope="module")
 def working(shared_nodes):
     """A producer and a Witness that run during all tests of this file, on their own connections."""
     topic = shared_nodes.create_topic("unharmed", PARTITIONS, min_insync_replicas="2")

@@ -2,6 +2,9 @@
 import concurrent.futures
 import struct
 
+import pytest
+
+from calm import PAUSED_STAY
 from messages import ask
 from millrace_cluster import until
 from raw import api, wire
@@ -40,7 +43,7 @@ def log_size(cluster, node, topic):
 def test_leader_that_does_not_know_its_end_yet_tells_old_clients_to_ask_again(make_cluster):
     """One of three replicas is paused, and the leader dies before the last record has reached all
     of them."""
-    cluster = make_cluster(4, broker_session_timeout_ms=60000)
+    cluster = make_cluster(4, **PAUSED_STAY)
     spec = api.topic_spec("t", -1, -1, assignments=[(0, [1, 2, 4])])
     with cluster.connect(1) as conn:
         assert api.create_topics(conn, [spec])["t"].error == 0
@@ -72,6 +75,7 @@ def test_topics_are_described_a_few_partitions_at_a_time(make_cluster):
     assert answer["next_cursor"]["partition_index"] == 2
 
 
+@pytest.mark.production
 def test_node_that_was_away_does_not_tell_of_topics_as_they_were(make_cluster):
     cluster = make_cluster(3)
     spec = api.topic_spec("t", 1, 2)

@@ -8,6 +8,7 @@ import threading
 
 import pytest
 
+from calm import PAUSED_STAY
 from millrace_cluster import SLOWER, until
 from raw import api, wire
 from raw.records import batch
@@ -19,8 +20,8 @@ FLOODS = 6  # this many connections keep the thread busy all the time
 
 @pytest.fixture(scope="module")
 def settings():
-    """All connections share one thread. The session timeout outlasts the pauses."""
-    return {"num.network.threads": 1, "broker.session.timeout.ms": 30000}
+    """All connections share one thread."""
+    return {"num.network.threads": 1, **PAUSED_STAY}
 
 
 def test_costly_requests_of_one_client_go_by_turns_with_those_of_another(make_cluster, settings):

@@ -5,6 +5,7 @@ import time
 
 import pytest
 
+from calm import PAUSED_STAY
 from console_api import Api
 from messages import APIS, ask, encode
 from metrics import scrape, value
@@ -103,7 +104,7 @@ def test_a_follower_does_not_wait_for_the_request_memory_of_clients(make_cluster
 
 
 def test_calls_of_the_console_leave_room_for_others(make_cluster, held):
-    cluster = make_cluster(3, broker_session_timeout_ms=60000)
+    cluster = make_cluster(3, **PAUSED_STAY)
     create(cluster, "far", 1, [2])
     console, calls = Api(cluster), []
     cluster.pause(2)

@@ -3,12 +3,15 @@ import shutil
 import subprocess
 import time
 
+import pytest
+
 from commands import BINARY, command
 from load import Load, check_history, read_all
 from messages import ask
 from millrace_cluster import until
 from raw import api
 
+pytestmark = pytest.mark.production  # the balancer
 PARTITIONS = 6
 
 

@@ -6,12 +6,15 @@ import collections
 import os
 import time
 
+import pytest
+
 from confluent_kafka import Producer
 
 from commands import await_voters, command, status
 from load import Load, check_history, read_all
 from millrace_cluster import until
 
+pytestmark = pytest.mark.production  # the balancer
 PARTITIONS = 12
 BULK_MB = int(os.environ.get("MILLRACE_GROW_MB", "60"))
 BULK_VALUE = os.urandom(100_000)

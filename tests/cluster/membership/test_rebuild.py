@@ -1,11 +1,14 @@
 """The cluster restores its own safety: copies of a dead broker, and racks that were set later."""
 import subprocess
 
+import pytest
+
 from commands import BINARY, verify
 from millrace_cluster import until
 from raw import api
 from raw.records import batch
 
+pytestmark = pytest.mark.production  # the balancer
 RACKS = {1: "a", 2: "a", 3: "b", 4: "b"}
 
 

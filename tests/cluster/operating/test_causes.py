@@ -14,6 +14,8 @@ from metrics import scrape, url, value
 from millrace_cluster import until
 from ports import port_block
 
+pytestmark = pytest.mark.production  # nodes are demoted
+
 
 def run(address, *words, **more):
     return subprocess.run([BINARY, *map(str, words), "-b", address], capture_output=True, text=True,

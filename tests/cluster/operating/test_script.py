@@ -11,6 +11,8 @@ from millrace_cluster import SCRIPT, ScriptFailed, until
 from raw import api
 from raw.records import batch
 
+pytestmark = pytest.mark.production  # the script as people run it
+
 
 @pytest.fixture
 def empty(make_cluster):

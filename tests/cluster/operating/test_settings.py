@@ -12,6 +12,7 @@ from millrace_cluster import ROOT, until
 from raw import api, wire
 from raw.records import batch
 
+pytestmark = pytest.mark.production  # it reads the defaults
 TOPIC, BROKER, SET, DELETE = 2, 4, 0, 1
 MESSAGE_TOO_LARGE = 10
 SESSION_S = 1.5  # broker.session.timeout.ms

@@ -4,6 +4,8 @@ import select
 import shutil
 import subprocess
 
+import pytest
+
 from backups import millrace, restore
 from commands import BINARY, await_voters, command, elect_uncleanly, set_topic, voters
 from guarded import AUTHORIZER
@@ -60,6 +62,7 @@ def test_topic_comes_with_the_first_queue_and_is_closed_to_clients(shared):
         assert api.delete_topics(conn, [HOMES])[HOMES] == INVALID_TOPIC
 
 
+@pytest.mark.production
 def test_home_on_another_node_is_reached_with_acls_and_replaced_when_it_freezes(make_cluster):
     cluster = make_cluster(3, authorizer_class_name=AUTHORIZER, super_users="User:ANONYMOUS")
     queue = work(Queue(cluster, "far", replicas=1))
@@ -207,7 +210,7 @@ def test_queue_whose_state_is_lost_begins_where_it_was(make_cluster):
 
 def test_restored_state_is_not_newer_than_the_first_backup(make_cluster, tmp_path):
     """With four brokers, the first one lacks a state partition."""
-    cluster = make_cluster(4, auto_balance="false", auto_leader_rebalance_enable="false")
+    cluster = make_cluster(4)
     queue = Queue(cluster, "workers", 4, topic=cluster.create_topic("jobs", 4))
     cluster.await_isr(HOMES, 3)
     for p in range(4):
@@ -228,6 +231,7 @@ def test_restored_state_is_not_newer_than_the_first_backup(make_cluster, tmp_pat
     assert len(jobs) == 32 and set(subprocess.check_output(work_off).split()) == jobs
 
 
+@pytest.mark.production
 def test_homes_follow_as_one_node_becomes_three_and_then_two(make_cluster):
     cluster = make_cluster(1)
     queue = work(Queue(cluster, "small", replicas=1))

@@ -22,7 +22,7 @@ AWAIT_GO = "until [ -e go ] || [ ! -e said ]; do sleep 0.1; done"
 
 @pytest.fixture(scope="module")
 def settings():
-    return {"group_share_assignment_interval_ms": "0", "auto_leader_rebalance_enable": "false",
+    return {"group_share_assignment_interval_ms": "0",
             "group_share_min_record_lock_duration_ms": 1000}
 
 

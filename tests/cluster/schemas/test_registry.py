@@ -31,8 +31,7 @@ class Rotating(Registry):
 @pytest.fixture(scope="module")
 def nodes(request, tmp_path_factory):
     for make in clusters(tmp_path_factory.mktemp("nodes"), lambda: request.session.testsfailed):
-        cluster = with_registry(make, 3, schema_registry_cache_bytes=20000,
-                                broker_session_timeout_ms=30000)
+        cluster = with_registry(make, 3, schema_registry_cache_bytes=20000)
         yield cluster
         assert_same_metadata(cluster)
 

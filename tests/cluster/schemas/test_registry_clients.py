@@ -154,7 +154,7 @@ def write_during(clients, *events):
 
 def test_three_clients_go_on_without_their_node_and_read_each_other(make_cluster):
     go, modules = programs.prepare("go/registry"), programs.prepare("node_registry")
-    cluster = with_registry(make_cluster, 3, broker_session_timeout_ms=9000)
+    cluster = with_registry(make_cluster, 3)
     victim = cluster.controller()
     urls = ",".join(Registry(cluster, n).url for n in (victim, *{1, 2, 3} - {victim}))
     with Program(go / "program", urls) as franz, Program(

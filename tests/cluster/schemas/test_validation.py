@@ -2,6 +2,7 @@
 import json
 import struct
 import uuid
+from calm import PAUSED_STAY
 from concurrent.futures import ThreadPoolExecutor
 
 import manual
@@ -227,7 +228,7 @@ def test_a_mirror_copies_all_records_and_the_settings_once_there_are_schemas(mak
 
 
 def test_a_node_that_may_be_behind_refuses_no_id_for_good(make_cluster):
-    cluster = with_registry(make_cluster, 3, **{"broker.session.timeout.ms": 30000})
+    cluster = with_registry(make_cluster, 3, **PAUSED_STAY)
     topic = cluster.create_topic("alone", replicas=1, **IDS)
     leader = cluster.leader(topic)
     for node in set(cluster.ids()) - {leader}:

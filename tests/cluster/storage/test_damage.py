@@ -101,8 +101,7 @@ def test_c01_last_replica_in_sync_that_lost_records_unnoticed_does_not_lead(make
 
 
 def test_c01_records_that_a_leader_lacks_are_set_aside_by_the_others(make_cluster):
-    cluster = make_cluster(5, auto_balance="false",
-                           replica_high_watermark_checkpoint_interval_ms=200)
+    cluster = make_cluster(5, replica_high_watermark_checkpoint_interval_ms=200)
     spec = api.topic_spec("t", -1, -1, assignments=[(0, [4, 5])])
     with cluster.connect(1) as conn:
         assert api.create_topics(conn, [spec])["t"].error == 0

@@ -24,7 +24,7 @@ def delete(cluster, topics):
 
 
 def test_a_node_that_was_down_deletes_exactly_what_the_cluster_removed(make_cluster):
-    cluster = make_cluster(3, auto_balance="false", log_segment_delete_delay_ms=1)
+    cluster = make_cluster(3, log_segment_delete_delay_ms=1)
     gone = [f"gone-{number}" for number in range(200)]
     specs = [api.topic_spec(name, -1, -1, assignments=[(0, [3, 1])])
              for name in [*gone, "moved", "stays"]]

@@ -26,8 +26,7 @@ def store(tmp_path_factory):
 @pytest.fixture(scope="module")
 def settings(store):
     """The daily look for lost objects does not come."""
-    return tier_settings(store) | {"broker_slow_detection_enable": "false",
-                                   "remote_storage_sweep_interval_ms": DAY_MS}
+    return tier_settings(store) | {"remote_storage_sweep_interval_ms": DAY_MS}
 
 
 @pytest.fixture

@@ -28,9 +28,7 @@ def store(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def settings(store):
-    """The tests count on their leaders, so a busy machine must not get one demoted."""
-    return tier_settings(store) | {"log_cleaner_backoff_ms": 50,
-                                   "broker_slow_detection_enable": "false"}
+    return tier_settings(store) | {"log_cleaner_backoff_ms": 50}
 
 
 @pytest.fixture
@@ -287,6 +285,7 @@ def test_followers_and_the_consoles_search_read_from_the_store(tier):
         assert [int(hit["offset"]) for hit in hits] == list(wanted)
 
 
+@pytest.mark.production
 def test_balancing_and_a_drain_copy_only_the_tail(make_cluster, tmp_path):
     tier = Tier(make_cluster(3, **tier_settings(tmp_path / "store")), tmp_path / "store")
     nodes = tier.nodes

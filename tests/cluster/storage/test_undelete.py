@@ -184,7 +184,7 @@ def test_one_whole_replica_is_enough_and_none_changes_nothing(shared):
 
 
 def test_nodes_that_crashed_were_down_or_lost_their_disk(make_cluster):
-    cluster = make_cluster(3, **KEPT, log_journal_after_flushes=0, auto_balance="false")
+    cluster = make_cluster(3, **KEPT, log_journal_after_flushes=0)
     with cluster.connect(1) as conn:
         api.create_topics(conn, [api.topic_spec("alone", -1, -1, assignments=[(0, [3])])])
     for topic in cluster.create_topic("renamed"), cluster.create_topic("waits"), "alone":

@@ -1,0 +1,27 @@
+"""The one way in which tests wait for a state."""
+import os
+import time
+
+SLOWER = int(os.environ.get("MILLRACE_TEST_SLOWER", "1"))  # multiplies timeouts (sanitizers)
+WATCHES = []  # each is called in every round, and raises if waiting has become pointless
+
+
+def until(attempt, timeout_s=20, what="the expected state", passing=()):
+    """Calls `attempt` until it returns a true value, and returns that value. The exceptions in
+    `passing` count as "not yet". The pauses grow, so that a long wait costs little CPU."""
+    began = time.monotonic()
+    while True:
+        try:
+            answer = attempt()
+        except passing as error:
+            answer, last = None, f"; last: {error!r}"
+        else:
+            last = ""
+        if answer:
+            return answer
+        waited_s = time.monotonic() - began
+        assert waited_s < timeout_s * SLOWER, (
+            f"{what} did not come within {timeout_s * SLOWER} s{last}")
+        for watch in WATCHES:
+            watch(what)
+        time.sleep(min(max(waited_s / 20, 0.02), 0.5))
