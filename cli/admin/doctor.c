@@ -125,7 +125,7 @@ int doctor_try(struct cluster *c, struct channel **channel, int16_t api_key, con
     if (version < 0)
         return -ENOTSUP;
     int rc = channel_ask(*channel, api_key, version, in, &c->arena, out, timeout_ms);
-    if (rc < 0) {
+    if (rc < 0 && rc != -ENOTSUP) {
         channel_close(*channel);
         *channel = NULL;
     }

@@ -240,11 +240,14 @@ static int verdict_check(struct doctor *d, const struct metadata_response *m)
     int status = channel_version(c->first, API_CLUSTER_STATUS, 0) >= 0
                      ? cluster_ask(c, NULL, API_CLUSTER_STATUS, 0, &in, &out)
                      : STATUS_DONE;
-    if (status != STATUS_DONE)
+    if (status != STATUS_DONE && !c->first->behind_proxy)
         return status;
     struct verdict verdict = doctor_verdict(&out, m);
     d->current = verdict_is_current(&verdict);
     doctor_verdict_tell(d, &verdict);
+    if (c->first->behind_proxy)
+        doctor_tell(d, FINDING_NOTE, "proxy", NULL, "the nodes' own troubles were not checked: %s",
+                    channel_error(-ENOTSUP));
     return STATUS_DONE;
 }
 

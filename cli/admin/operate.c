@@ -50,7 +50,7 @@ int operate_ask(struct operating *o, int16_t api_key, const void *in, void *out)
     if (rc == 0)
         return STATUS_DONE;
     say(STATUS_UNREACHED, "no answer from the node at %s:%d: %s", c->first->host, c->first->port,
-        strerror(-rc));
+        channel_error(rc));
     channel_close(c->first);
     c->first = NULL;
     return STATUS_UNREACHED;

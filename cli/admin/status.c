@@ -128,6 +128,8 @@ static int causes_ask(struct cluster *c, struct cluster_status_response *out)
     if (channel_version(c->first, API_CLUSTER_STATUS, 0) < 0)
         return STATUS_DONE;
     int status = cluster_ask(c, NULL, API_CLUSTER_STATUS, 0, &in, out);
+    if (c->first->behind_proxy)
+        return STATUS_DONE; /* it was said; the rest is what Kafka's requests tell */
     if (status == STATUS_DONE && out->error_code != ERR_NONE)
         say(STATUS_DONE, "the problems of the nodes are not shown: %s",
             error_name(out->error_code));

@@ -35,6 +35,8 @@ static void ask(struct visit *v, int16_t api_key, const void *in, void *out)
     if (version < 0)
         return;
     v->rc = channel_ask(v->channel, api_key, version, in, &v->arena, out, v->rules.connect_ms);
+    if (v->rc == -ENOTSUP)
+        v->rc = 0;
     if (v->rc == 0)
         return;
     bool closed = (v->rc == -ECONNRESET || v->rc == -EPROTO) && v->rules.sasl == NULL;

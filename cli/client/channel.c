@@ -19,7 +19,9 @@
 #include "proto/frame.h"
 #include "proto/messages.h"
 
-#define READ_BYTES (256 << 10)
+#define READ_BYTES    (256 << 10)
+#define FIRST_OWN_KEY 20000 /* requests from this key on are not Kafka's */
+#define PROBE_MS      3000
 
 /* --- bytes --- */
 
@@ -161,8 +163,8 @@ static int await(const struct channel *c, short events, int64_t deadline_ms)
     return n > 0 ? 0 : n == 0 ? -ETIMEDOUT : -errno;
 }
 
-int channel_ask(struct channel *c, int16_t api_key, int16_t version, const void *in,
-                struct arena *arena, void *out, int64_t timeout_ms)
+static int ask(struct channel *c, int16_t api_key, int16_t version, const void *in,
+               struct arena *arena, void *out, int64_t timeout_ms)
 {
     int64_t deadline_ms = clock_monotonic_ms() + timeout_ms;
     int rc;
@@ -174,6 +176,68 @@ int channel_ask(struct channel *c, int16_t api_key, int16_t version, const void 
     }
     /* The answer points into the frame, which therefore lives as long as the arena. */
     return rc > 0 ? decode(c, arena_copy(arena, buffer_slice(&c->in)), arena, out) : rc;
+}
+
+static bool is_closed(int rc)
+{
+    return rc == -ECONNRESET || rc == -EPIPE || rc == -EPROTO;
+}
+
+/* Whether this new connection answers a request of Kafka, and is then closed at one of ours that
+ * changes nothing. A broker that wants a login, or that went down, does not answer the first. */
+static bool passes_only_kafka(struct channel *c)
+{
+    struct metadata_request kafkas = {0};
+    struct metadata_response brokers;
+    struct cluster_status_request ours = {.restart_of = -1, .brief = true};
+    struct cluster_status_response status;
+    struct arena *arena = &c->versions_arena;
+    int16_t version = channel_version(c, API_METADATA, INT16_MAX);
+    return version > 0 && ask(c, API_METADATA, version, &kafkas, arena, &brokers, PROBE_MS) == 0 &&
+           is_closed(ask(c, API_CLUSTER_STATUS, 0, &ours, arena, &status, PROBE_MS));
+}
+
+/* Proxies that read the protocol close the connection at a request that they do not know. If that
+ * is what closed `c`, it gets a new connection. */
+static bool proxy_find(struct channel *c)
+{
+    struct channel *probe = NULL, *fresh = NULL;
+    struct login_rules rules = c->rules;
+    struct buffer why = {0};
+    rules.connect_ms = MIN(rules.connect_ms, PROBE_MS);
+    if (channel_open(&rules, c->host, c->port, &probe, &why) == 0 && passes_only_kafka(probe) &&
+        channel_open(&c->rules, c->host, c->port, &fresh, &why) == 0) {
+        /* Callers may point to the host and to the versions, so only the socket is exchanged. */
+        struct channel closed = *c;
+        c->fd = fresh->fd;
+        c->ssl = fresh->ssl;
+        c->api = NULL;
+        c->wants_write = false;
+        c->behind_proxy = true;
+        fresh->fd = closed.fd;
+        fresh->ssl = closed.ssl;
+    }
+    channel_close(probe);
+    channel_close(fresh);
+    buffer_deinit(&why);
+    return c->behind_proxy;
+}
+
+int channel_ask(struct channel *c, int16_t api_key, int16_t version, const void *in,
+                struct arena *arena, void *out, int64_t timeout_ms)
+{
+    bool is_own = api_key >= FIRST_OWN_KEY;
+    if (is_own && c->behind_proxy)
+        return -ENOTSUP;
+    int rc = ask(c, api_key, version, in, arena, out, timeout_ms);
+    return is_own && is_closed(rc) && c->versions != NULL && proxy_find(c) ? -ENOTSUP : rc;
+}
+
+const char *channel_error(int rc)
+{
+    return rc != -ENOTSUP ? strerror(-rc)
+                          : "a proxy passes only Kafka's requests, not Millrace's own. For those, "
+                            "connect to a broker directly";
 }
 
 int channel_ask_any(struct channel *c, int16_t api_key, int16_t version, const void *in,
@@ -201,6 +265,8 @@ int channel_level(const struct channel *c)
 
 int16_t channel_version(const struct channel *c, int16_t api_key, int16_t version_max)
 {
+    if (c->behind_proxy && api_key >= FIRST_OWN_KEY)
+        return -1;
     return c->versions != NULL ? versions_choose(c->versions, api_key, version_max) : -1;
 }
 
@@ -298,7 +364,7 @@ static int versions_ask(const struct login_rules *r, struct channel *c, struct b
     if (rc == -EBADMSG)
         buffer_printf(why, "it does not speak Kafka's protocol%s",
                       r->tls == NULL ? ", or only with TLS" : "");
-    else if (rc == -ECONNRESET || rc == -EPIPE || rc == -EPROTO)
+    else if (is_closed(rc))
         buffer_printf(why, "it closed the connection. %s", reason_to_close(c));
     else if (rc < 0)
         buffer_printf(why, "%s", strerror(-rc));
@@ -312,7 +378,7 @@ int channel_open(const struct login_rules *r, const char *host, int32_t port, st
 {
     int64_t deadline_ms = clock_monotonic_ms() + r->connect_ms;
     struct channel *c = mem_zalloc(sizeof(*c));
-    *c = (struct channel){.host = mem_strdup(host), .port = port, .fd = -1};
+    *c = (struct channel){.host = mem_strdup(host), .port = port, .fd = -1, .rules = *r};
     arena_init(&c->versions_arena, 0);
     int rc = connect_any(c, deadline_ms, why);
     if (rc == 0 && r->tls != NULL)

@@ -10,6 +10,18 @@
 #include "cli/client/settings.h"
 #include "proto/api.h"
 
+/* What all connections of a command share. */
+struct login_rules {
+    struct tls *tls;  /* NULL: no TLS */
+    const char *sasl; /* the mechanism; NULL: none */
+    const char *user, *password;
+    struct client_token *token; /* for OAUTHBEARER */
+    int64_t connect_ms;         /* how long connecting may take */
+    /* Called when the broker asks for a certificate, as by SSL_set_cert_cb(). May be NULL. */
+    int (*certificate_wanted)(SSL *ssl, void *arg);
+    void *arg;
+};
+
 struct channel {
     char *host;
     int32_t port;
@@ -25,18 +37,8 @@ struct channel {
     struct buffer out, in;
     size_t sent, expected; /* bytes of `out`; size of the answer, 0: not known yet */
     int64_t moved_ms;      /* when bytes were last sent or received */
-};
-
-/* What all connections of a command share. */
-struct login_rules {
-    struct tls *tls;  /* NULL: no TLS */
-    const char *sasl; /* the mechanism; NULL: none */
-    const char *user, *password;
-    struct client_token *token; /* for OAUTHBEARER */
-    int64_t connect_ms;         /* how long connecting may take */
-    /* Called when the broker asks for a certificate, as by SSL_set_cert_cb(). May be NULL. */
-    int (*certificate_wanted)(SSL *ssl, void *arg);
-    void *arg;
+    struct login_rules rules;
+    bool behind_proxy; /* channel_version() then has none of Millrace's own requests */
 };
 
 /* Prepares the rules from the settings. Returns an exit status after saying what is wrong. */
@@ -70,9 +72,13 @@ short channel_events(const struct channel *c);
 int channel_answer(struct channel *c, struct arena *arena, void *out) MUST_CHECK;
 
 /* channel_send(), channel_turn() and channel_answer() in one. The answer's data is copied to the
- * arena. -ETIMEDOUT after timeout_ms. */
+ * arena. -ETIMEDOUT after timeout_ms. -ENOTSUP if a proxy does not pass this request; then the
+ * connection can still be used. */
 int channel_ask(struct channel *c, int16_t api_key, int16_t version, const void *in,
                 struct arena *arena, void *out, int64_t timeout_ms) MUST_CHECK;
-/* The same, but `in` and `out` have their newest form in any version (proto/client/singly.h). */
+/* The reason for an error of channel_ask(), for people. */
+const char *channel_error(int rc);
+/* The same as channel_ask(), but `in` and `out` have their newest form in any version
+ * (proto/client/singly.h). */
 int channel_ask_any(struct channel *c, int16_t api_key, int16_t version, const void *in,
                     struct arena *arena, void *out, int64_t timeout_ms) MUST_CHECK;

@@ -132,7 +132,7 @@ int cluster_ask(struct cluster *c, struct channel *channel, int16_t api_key, int
     bool unknown = (rc == -ECONNRESET || rc == -EPROTO) && c->rules.sasl == NULL;
     return rc == 0 ? STATUS_DONE
                    : say(STATUS_UNREACHED, "the broker at %s:%d did not answer %s: %s%s",
-                         channel->host, channel->port, api_find(api_key)->name, strerror(-rc),
+                         channel->host, channel->port, api_find(api_key)->name, channel_error(rc),
                          unknown ? ". If it wants a password, add --user NAME" : "");
 }
 

@@ -1,8 +1,11 @@
 """The client's commands while nodes die, and with TLS."""
+import contextlib
 import os
 import pathlib
 import socket
+import socketserver
 import subprocess
+import threading
 
 import pytest
 from certificates import Authority, to_pkcs12
@@ -199,3 +202,40 @@ def test_a_group_of_others_is_refused_at_once(asks):
     assert run("topic", "create", TOPIC, *mine, env=env).returncode == 0
     done = run("consume", TOPIC, "-g", "theirs", *mine, env=env)
     assert done.returncode == DENIED and b"GROUP_AUTHORIZATION_FAILED" in done.stderr
+
+
+class KafkaOnly(socketserver.StreamRequestHandler):
+    """A proxy that reads the protocol. It advertises itself, and closes at a key that it does not
+    know."""
+
+    def handle(self):
+        def frame(stream):
+            size = stream.read(4)
+            return size + stream.read(int.from_bytes(size, "big"))
+
+        theirs, ours = (b"127.0.0.1" + port.to_bytes(4, "big")
+                        for port in (self.server.broker, self.server.server_address[1]))
+        with socket.create_connection(("127.0.0.1", self.server.broker)) as broker, \
+                broker.makefile("rb") as answers, contextlib.suppress(ConnectionError):
+            while (request := frame(self.rfile)) and int.from_bytes(request[4:6], "big") < 1000:
+                broker.sendall(request)
+                self.wfile.write(frame(answers).replace(theirs, ours))
+
+
+def test_behind_a_proxy_commands_name_it_and_tell_what_kafkas_requests_do(make_cluster):
+    cluster = make_cluster(1)
+    cluster.create_topic(TOPIC, replicas=1)
+    with socketserver.ThreadingTCPServer(("127.0.0.1", 0), KafkaOnly) as proxy:
+        proxy.broker, address = cluster.port, f"127.0.0.1:{proxy.server_address[1]}"
+        threading.Thread(target=proxy.serve_forever).start()
+        try:
+            for words, status, told in (
+                    ("cluster status", 0, f"{address} "), ("doctor", 0, f"answers at {address}"),
+                    (f"why topic {TOPIC}", UNREACHED, ""), ("events", UNREACHED, ""),
+                    ("cluster status --full", UNREACHED, "")):
+                done = run(*words.split(), "-b", address)
+                said = (done.stdout + done.stderr).decode()
+                assert done.returncode == status and told in done.stdout.decode(), said
+                assert "a proxy passes only Kafka's requests" in said and "password" not in said
+        finally:
+            proxy.shutdown()
