@@ -270,6 +270,11 @@ static void encode_done(uv_work_t *work, int status)
     }
 }
 
+void fsm_snapshot_stored(const struct raft_snapshot *snapshot)
+{
+    LOG_INFO("metadata snapshot", "index=%llu size=%zu", snapshot->index, snapshot->bufs[0].len);
+}
+
 int fsm_snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io_snapshot_put *req,
                      const struct raft_snapshot *snapshot, raft_io_snapshot_put_cb cb)
 {

@@ -292,8 +292,7 @@ static void put_done(struct raft_io_snapshot_put *req, int status)
     if (status == 0)
         retries_note(wrap->q, &wrap->q->log.snapshot_fails, false);
     if (status == 0 && wrap->trailing != 0)
-        LOG_INFO("metadata snapshot", "index=%llu size=%zu", wrap->snapshot->index,
-                 wrap->snapshot->bufs[0].len);
+        fsm_snapshot_stored(wrap->snapshot);
     log_take(wrap->q);
     wrap->cb(wrap->inner, status);
     free(wrap);

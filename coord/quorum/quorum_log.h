@@ -70,6 +70,9 @@ void log_deinit(struct quorum *q);
 void log_lend(struct quorum *q);
 void log_take(struct quorum *q);
 
+/* quorum_fsm.c. This node's own snapshot is on disk. */
+void fsm_snapshot_stored(const struct raft_snapshot *snapshot);
+
 /* quorum_check.c. Opens the file with the notes, creates it if needed, and empties it. Returns NULL
  * after logging an error. */
 FILE *check_cuts_open(const char *dir) MUST_CHECK;
