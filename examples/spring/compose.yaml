@@ -7,6 +7,7 @@ x-application: &application
   depends_on:
     setup: {condition: service_completed_successfully}
   volumes: ["login:/login:ro"]
+  stop_grace_period: 60s # time to send what is waiting, and to leave the group
 
 services:
   publisher:
