@@ -2,6 +2,7 @@
 import dataclasses
 import json
 import re
+import shlex
 import subprocess
 
 
@@ -24,6 +25,13 @@ def tests_of(folder):
     for test in json.loads(listing.stdout)["tests"]:
         properties = {each["name"]: each["value"] for each in test.get("properties", [])}
         yield Test(test["name"], test.get("command", []), properties.pop("LABELS", []), properties)
+
+
+def commands_of(folder):
+    """By name, as CMake wrote them. ctest tells a command only after its program was built."""
+    text = "".join(path.read_text() for path in folder.glob("tests/**/CTestTestfile.cmake"))
+    return {name: shlex.split(words)
+            for name, words in re.findall(r"(?m)^add_test\((?:\[=\[)?(\w+)\S* (.*)\)$", text)}
 
 
 def names_of(folder, arguments):

@@ -7,7 +7,7 @@ from ctests import Test
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 TIMEOUT_S = 7200
 MOVING = "cluster/run -q test_moving.py test_mirror.py"
-# name: (how many of ctest's four places it takes, its command in tests/)
+# name: (for how many usual tests it counts, its command in tests/)
 LONG = {
     # Other software.
     "clients_java3": (2, "clients/run -q -m long test_java.py"),

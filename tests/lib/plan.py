@@ -5,6 +5,9 @@
 It writes one ctest file for the tests of all builds, and gives the chosen ones the label `chosen`.
 It prints what they need: their builds, `python` for tests/requirements.txt, and `tools` for the
 packages of `deploy/install --tests`.
+
+Only the program is built before the first test. The rest of each build is a test, `build_NAME`, for
+which the others wait. So the compiler works while tests with nodes wait for their timers.
 """
 import pathlib
 import re
@@ -12,7 +15,7 @@ import sys
 
 import long_tests
 import sanitized
-from ctests import adding, names_of, setting, tests_of
+from ctests import Test, adding, names_of, setting, tests_of
 
 # The main tests. Any other test runs only with --all, or when it is asked for.
 MAIN = ("unit_.*", "sim(_[a-z]+)?_seeds", "sim_files", "sim.*_(found|known_to_fail)_.*",
@@ -23,6 +26,11 @@ MAIN = ("unit_.*", "sim(_[a-z]+)?_seeds", "sim_files", "sim.*_(found|known_to_fa
 # ctest's options that ask for certain tests.
 ASKING = re.compile(r"-[RL](?!E$)|--(tests-regex|label-regex|rerun-failed)")
 COMPUTING = {"unit", "sim"}  # labels of tests that are one program of the build
+ONLY_NODES = {"cluster", "chaos"}  # labels of tests that need nothing of the build but the program
+TARGETS = {"gcc": "all unit_tests", "asan": "unit_tests sim millrace",
+           "tsan": "unit_tests millrace", "clang": "millrace fuzz_targets"}
+# A processor has six places. Two tests share it, or three with calm nodes, which mostly wait.
+PLACES, CALM_PLACES = 3, 2
 TIMES = pathlib.Path(__file__).resolve().parents[1] / "times.txt"
 
 
@@ -44,6 +52,24 @@ def expected_s(tests):
         guess = 0.3 if re.search("(^|_)(unit|sim)_", test.name) else 20
         found[test.name] = known.get(test.name, found.get(test.twin, guess))
     return found
+
+
+def places(test):
+    """PROCESSORS of a test says for how many usual tests it counts."""
+    files = list(TIMES.parent.glob(f"cluster/*/{test.name.replace('cluster_', 'test_', 1)}.py"))
+    is_calm = files and "production" not in files[0].read_text()
+    return CALM_PLACES if is_calm else PLACES * test.properties.get("PROCESSORS", 1)
+
+
+def building(build, chosen):
+    """The tests that finish the builds, one at a time, and the lines that make others wait."""
+    waiting = [test for test in chosen if test.build != "gcc" or not ONLY_NODES & {*test.labels}]
+    for order, (name, targets) in enumerate(TARGETS.items()):
+        if any(test.build == name for test in waiting):
+            yield adding(Test(f"build_{name}", ["ninja", "-C", build / name, *targets.split()], [],
+                              {"FIXTURES_SETUP": name, "RESOURCE_LOCK": "compiler", "TIMEOUT": 3600,
+                               "PROCESSORS": PLACES, "COST": 100000 - order}))
+    yield from (setting(test.name, {"FIXTURES_REQUIRED": test.build}) for test in waiting)
 
 
 def choose(build, scope, arguments, tests):
@@ -79,7 +105,8 @@ def main():
                     *(setting(name, {"COST": cost}) for name, cost in expected_s(tests).items())])
     file.write_text(text)
     chosen = choose(build, scope, arguments, tests)
-    file.write_text(text + "".join(setting(test.name, {"LABELS": "chosen"}) for test in chosen))
+    file.write_text("".join([text, *building(build, chosen), *(
+        setting(test.name, {"LABELS": "chosen", "PROCESSORS": places(test)}) for test in chosen)]))
     print(*needs(chosen))
 
 

@@ -6,7 +6,7 @@ other tests with nodes are long tests there.
 import pathlib
 import re
 
-from ctests import Test, tests_of
+from ctests import Test, commands_of
 
 HERE = pathlib.Path(__file__).resolve().parent
 ENVIRONMENT = {
@@ -37,14 +37,14 @@ IN_CI = {"asan": ("cluster/abuse", "cluster/compaction", "cluster/recovery",
                   "cluster/succession", "cluster/letters", "cluster/registry",
                   "cluster/validation", "power/power"),
          "tsan": ("cluster/kill", "cluster/tiers", "cluster/succession")}
-# Of ctest's four places on two cores. Three nodes under ThreadSanitizer and their load need all.
+# For how many usual tests one counts. Nodes under ThreadSanitizer and their load need two cores.
 PLACES = {"asan": 2, "tsan": 4}
 CTEST_NAMES = {"cluster": "cluster", "txn": "transactions", "power": "disk"}
 
 
 def without_nodes(build, name, plain):
     """The tests are known before their build exists, so that only needed builds are made."""
-    built = {test.name: test.command for test in tests_of(build / name)}
+    built = commands_of(build / name)
     for test in plain:
         if LEFT_OUT.fullmatch(f"{name}_{test.name}"):
             continue

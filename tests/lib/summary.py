@@ -74,6 +74,8 @@ def summary(tests, long_names):
         yield left_out(names)
     yield from (known_fault(test) for test in tests if KNOWN in test.get("name"))
     failed = [test for test in tests if test.get("status") != "run" and not is_skipped(test)]
+    # If a build has failed, the tests that waited for it have nothing to tell.
+    failed = [test for test in failed if test.get("name").startswith("build_")] or failed
     for test in failed:
         yield f"\n---- {test.get('name')} failed after {float(test.get('time')):.0f} s"
         yield from telling_lines(output_of(test))

@@ -31,7 +31,9 @@ class Plan(unittest.TestCase):
         """Returns the tests that ctest then runs, and what they need."""
         needs = subprocess.check_output(
             [sys.executable, "-B", plan.__file__, self.build, scope, *arguments], text=True)
-        return names_of(self.build, ["-L", "^chosen$", *arguments]), needs.split()
+        names = names_of(self.build, ["-L", "^chosen$", *arguments])
+        self.builds = {name for name in names if name.startswith("build_")}
+        return names - self.builds, needs.split()
 
     def expected_s(self, tests):
         seconds = plan.expected_s(self.tests)
@@ -55,7 +57,7 @@ class Plan(unittest.TestCase):
 
     def test_long_runs_what_all_leaves_out(self):
         in_ci, long = self.chosen("all")[0], self.chosen("long")[0]
-        self.assertEqual(long, names_of(self.build, []) - in_ci)
+        self.assertEqual(long, names_of(self.build, []) - in_ci - self.builds)
         self.assertLessEqual({"store_garage", "fuzz_node_long", "tsan_cluster_acls"}, long)
         for sanitizer, files in sanitized.IN_CI.items():
             self.assertLessEqual({f"{sanitizer}_{file.replace('/', '_')}" for file in files}, in_ci)
@@ -66,6 +68,12 @@ class Plan(unittest.TestCase):
                             ("store_garage", ["gcc", "python", "tools"]),
                             ("tsan_unit_proto_crc32c", ["python", "tools", "tsan"])):
             self.assertEqual(self.chosen("main", "-R", name + "$"), ({name}, needs))
+
+    def test_only_tests_that_need_more_than_the_program_wait_for_a_build(self):
+        for name, builds in (("cluster_rolling", []), ("unit_proto_crc32c", ["build_gcc"]),
+                             ("tsan_cluster_kill", ["build_tsan"])):
+            self.chosen("main", "-R", f"^{name}$")
+            self.assertEqual(self.builds, set(builds))
 
     def test_main_tests_fit_their_time(self):
         self.assertLess(self.expected_s(filter(plan.is_main, self.tests)), MAIN_S_MAX)
