@@ -31,10 +31,11 @@ from confluent_kafka.admin import AdminClient, NewTopic
 import failover_harms
 from kafka_cluster import KafkaCluster
 from load import Load
+from millrace_cluster import until
 from network import HOME, Network
 from nodes import Nodes
 from raw import api, groups
-from raw.wire import DESCRIBE_QUORUM, Closed, Connection, Writer
+from raw.wire import DESCRIBE_QUORUM, Connection, Writer
 from rig import DISK_MB, HARMS, Rig
 from slow_disk import SlowDisk
 
@@ -100,19 +101,6 @@ class KafkaRig(Kafka):
 
 TARGETS = {"millrace": Millrace, "kafka": Kafka}
 RIGS = {"millrace": Rig, "kafka": KafkaRig}
-
-
-def until(look, timeout_s, what):
-    deadline = time.monotonic() + timeout_s
-    while time.monotonic() < deadline:
-        try:
-            found = look()
-        except (OSError, Closed):
-            found = None
-        if found:
-            return found
-        time.sleep(0.05)
-    raise TimeoutError(what)
 
 
 class Target:

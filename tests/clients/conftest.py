@@ -8,17 +8,14 @@ The first of these that applies chooses the cluster:
 import os
 import pathlib
 import subprocess
-import sys
 
 import pytest
 
+from calm import CALM
+from ports import port_block
 from target import Target
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-sys.path.insert(0, str(ROOT / "tests" / "lib"))
-
-from ports import port_block  # noqa: E402
-
 SETTINGS = {
     "group.initial.rebalance.delay.ms": "0",
     "group.min.session.timeout.ms": "1000",
@@ -34,11 +31,7 @@ SETTINGS = {
     "num.partitions": "4",
     "default.replication.factor": "3",
     "min.insync.replicas": "2",
-    # Many tests send a request only once. So roles must stay where they are on a busy machine.
-    "broker.session.timeout.ms": "9000",
-    "broker.slow.detection.enable": "false",
-    "auto.balance.check.interval.seconds": "3600",
-    "leader.imbalance.check.interval.seconds": "3600",
+    **CALM,
     "log.retention.check.interval.ms": "3600000",  # many records have timestamps of 1970
 }
 NODE_PIDS = []  # of the cluster that this session started

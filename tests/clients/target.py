@@ -1,26 +1,14 @@
 """The cluster under test: its addresses, leaders and coordinators, and unique names."""
 import itertools
 import os
-import time
 import uuid
 
 import messages
 from raw import api, groups
 from raw.wire import Connection
+from waiting import until
 
-SETTLE_S = 20
 GROUP_RESOURCE = 32
-
-
-def until(attempt, timeout_s=SETTLE_S, what="the expected state"):
-    """Calls `attempt` until it returns a true value, and returns that value."""
-    deadline = time.monotonic() + timeout_s
-    while True:
-        answer = attempt()
-        if answer:
-            return answer
-        assert time.monotonic() < deadline, f"{what} did not come within {timeout_s} s"
-        time.sleep(0.02)
 
 
 class Target:

@@ -3,7 +3,8 @@ import json
 import os
 import pathlib
 import subprocess
-import time
+
+import waiting
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CHART = ROOT / "deploy/helm/millrace"
@@ -27,11 +28,7 @@ def run(*words, **options):
 
 
 def until(what, condition, timeout_s=300):
-    deadline = time.monotonic() + timeout_s
-    while not (result := condition()):
-        assert time.monotonic() < deadline, f"not within {timeout_s} s: {what}"
-        time.sleep(1)
-    return result
+    return waiting.until(condition, timeout_s, what)
 
 
 def apply(*objects):

@@ -8,6 +8,7 @@ import shutil
 import subprocess
 import time
 
+from calm import CALM
 from millrace_cluster import BROKEN, SLOWER
 from ports import port_block, port_of
 from tiers import tier_settings
@@ -23,8 +24,7 @@ SETTINGS = {
     "log.retention.check.interval.ms": 200, "log.cleaner.backoff.ms": 300,
     "log.cleaner.dedupe.buffer.size": 1 << 20, "log.roll.ms": 500,
     "group.share.assignment.interval.ms": 0, "num.network.threads": 1,
-    # A busy machine must not change leaders between the steps.
-    "broker.session.timeout.ms": 4000, "broker.slow.detection.enable": "false"}
+    **CALM, "auto.balance": "true"}
 
 
 class Finding(Exception):

@@ -4,10 +4,11 @@ import json
 import os
 import pathlib
 import subprocess
-import time
 
 import pytest
 
+import waiting
+from calm import CALM
 from ports import port_block
 from tools import Tools
 
@@ -17,7 +18,6 @@ SETTINGS = {
     "default.replication.factor": "3",
     "min.insync.replicas": "1",
     "auto.create.topics.enable": "false",
-    "broker.slow.detection.enable": "false",  # tests count on the preferred leaders
     "group.initial.rebalance.delay.ms": "0",
     "group.share.min.heartbeat.interval.ms": "100",
     "group.share.heartbeat.interval.ms": "200",
@@ -32,7 +32,7 @@ class Cluster:
     """A cluster of Millrace or Kafka. Both scripts take the same commands."""
 
     def __init__(self, script, folder, **more):
-        settings, self.folder = {**SETTINGS, **more}, folder
+        settings, self.folder = {**CALM, **SETTINGS, **more}, folder
         sets = [word for key, value in settings.items() for word in ("--set", f"{key}={value}")]
         self.command = [str(script), "--dir", str(folder), "--port", str(port_block()), *sets]
 
@@ -91,11 +91,9 @@ def json_file(tmp_path):
 def until():
     """until(run, good) calls `run` until `good` accepts the result, and returns that result."""
     def wait(run, good, timeout_s=30):
-        deadline = time.monotonic() + timeout_s
-        while True:
+        def attempt():
             done = run()
-            if good(done):
-                return done
-            assert time.monotonic() < deadline, f"not within {timeout_s} s: {done}"
-            time.sleep(0.1)
+            assert good(done), done
+            return [done]
+        return waiting.until(attempt, timeout_s, passing=AssertionError)[0]
     return wait

@@ -5,15 +5,14 @@ import subprocess
 import time
 
 from messages import ask
+from calm import CALM
 from ports import port_block
 from raw.wire import Closed, Connection
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 SETTINGS = {"default.replication.factor": "3", "num.partitions": "1", "min.insync.replicas": "1",
             "auto.create.topics.enable": "false", "group.initial.rebalance.delay.ms": "0",
-            "num.network.threads": "3",
-            "broker.slow.detection.enable": "false",  # the cases count on their leaders
-            "broker.session.timeout.ms": "30000"}  # no broker is fenced on a busy machine
+            "num.network.threads": "3", **CALM}
 GROUP, TRANSACTION = 0, 1  # key types of FindCoordinator
 COORDINATOR_MOVES, COORDINATOR_S_MAX = {14, 15, 16}, 20
 SETTLE_S, SETTLE_S_MAX = 0.2, 10  # Apache Kafka answers before all brokers know of a change
