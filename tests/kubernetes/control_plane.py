@@ -28,7 +28,7 @@ def run(*words, **options):
 
 
 def until(what, condition, timeout_s=300):
-    return waiting.until(condition, timeout_s, what)
+    return waiting.until(condition, timeout_s, what, pause_s=1)
 
 
 def apply(*objects):

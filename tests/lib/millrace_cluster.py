@@ -106,19 +106,20 @@ class Cluster:
         self.run("resume", node)
 
     def settle(self, witness=None):
-        """The barrier: waits until every running broker that `witness` takes for live has taken
-        over the roles of the newest metadata that any of them has."""
-        def applied(node, index):
+        """The barrier: waits until every running broker that `witness` takes for live has applied
+        the newest metadata that any of them has now."""
+        def applied(node):
             with self.connect(node, timeout_s=5) as conn:
-                answer = conn.call(AWAIT_IMAGE, 0, Writer(True).i64(index).tags().done())
+                answer = conn.call(AWAIT_IMAGE, 0, Writer(True).i64(0).tags().done())
             return answer.i64() if answer.i16() == 0 else -1
 
-        def look():
+        def indexes():
             running = [node for node in self.live() if self.state(node) == "running"]
-            nodes = self.active(witness or running[0]) & set(running)
-            newest = max((applied(node, 0) for node in nodes), default=-1)
-            return newest >= 0 and all(applied(node, newest) >= newest for node in nodes)
-        until(look, what="the same metadata on all nodes")
+            return [applied(node) for node in self.active(witness or running[0]) & set(running)]
+
+        newest = max(until(indexes, what="a live broker"))
+        until(lambda: min(indexes(), default=-1) >= max(newest, 0),
+              what="the same metadata on all nodes")
 
     def settle_if_open(self, witness=None):
         """Only nodes may ask for the barrier, so a cluster with logins or ACLs goes without it."""

@@ -6,10 +6,10 @@ SLOWER = int(os.environ.get("MILLRACE_TEST_SLOWER", "1"))  # multiplies timeouts
 WATCHES = []  # each is called in every round, and raises if waiting has become pointless
 
 
-def until(attempt, timeout_s=20, what="the expected state", passing=()):
+def until(attempt, timeout_s=20, what="the expected state", passing=(), pause_s=0.02):
     """Calls `attempt` until it returns a true value, and returns that value. The exceptions in
-    `passing` count as "not yet". The pauses grow, so that a long wait costs little CPU."""
-    began = time.monotonic()
+    `passing` count as "not yet"."""
+    deadline = time.monotonic() + timeout_s * SLOWER
     while True:
         try:
             answer = attempt()
@@ -19,9 +19,8 @@ def until(attempt, timeout_s=20, what="the expected state", passing=()):
             last = ""
         if answer:
             return answer
-        waited_s = time.monotonic() - began
-        assert waited_s < timeout_s * SLOWER, (
+        assert time.monotonic() < deadline, (
             f"{what} did not come within {timeout_s * SLOWER} s{last}")
         for watch in WATCHES:
             watch(what)
-        time.sleep(min(max(waited_s / 20, 0.02), 0.5))
+        time.sleep(pause_s)

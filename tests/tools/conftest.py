@@ -95,5 +95,5 @@ def until():
             done = run()
             assert good(done), done
             return [done]
-        return waiting.until(attempt, timeout_s, passing=AssertionError)[0]
+        return waiting.until(attempt, timeout_s, passing=AssertionError, pause_s=0.1)[0]
     return wait
