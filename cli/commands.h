@@ -134,7 +134,7 @@ int run_why_mirror(struct cluster *c, const struct args *a);
 int run_bench(struct cluster *c, const struct args *a);
 /* doctor.c */
 int run_doctor(struct cluster *c, const struct args *a);
-/* client/profile.c */
+/* profile.c */
 int run_profile_create(struct cluster *c, const struct args *a);
 /* complete.c */
 int run_completion(struct cluster *c, const struct args *a);

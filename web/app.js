@@ -31,6 +31,7 @@ const SECTIONS = [
   { title: "Clients", pages: ["clients"] },
   { title: "Users", pages: ["users"] },
   { title: "ACLs", pages: ["acls"] },
+  { title: "Quotas", pages: ["quotas"] },
   { title: "SQL", pages: ["sql"] },
 ];
 

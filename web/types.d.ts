@@ -119,6 +119,8 @@ type Setting = {
   value: string | null;
   source: string;
   default: string | null;
+  sensitive: boolean;
+  read_only: boolean;
   documentation: string | null;
 };
 
@@ -254,6 +256,8 @@ interface KafkaClient {
 }
 
 type User = { name: string; mechanisms: string[] };
+
+type Quota = { entity: Record<string, string | null>; name: string; value: number | null };
 
 type Acl = {
   principal: string;

@@ -158,7 +158,7 @@ route("GET clients", "clients", "List connected clients", page(thing(
 
 STATES = "good moving behind offline"
 STATE = word(STATES + " unknown")
-SETTINGS = {"type": "object", "description": "In a change, null removes the topic's own value.",
+SETTINGS = {"type": "object", "description": "In a change, null removes the value that was set.",
             "additionalProperties": {"type": ["string", "number", "boolean", "null"]}}
 TOPIC = named("Topic", thing(
     name=TEXT, internal=BOOL, partitions=INT, replication_factor=INT, state=STATE,
@@ -179,9 +179,16 @@ route("GET topics/{topic}", "topic", "One topic", TOPIC)
 route("PATCH topics/{topic}", "topic_change", "Add partitions, or change settings", query=DRY,
       body=form("", partitions=INT, settings=SETTINGS))
 route("DELETE topics/{topic}", "topic_delete", "Delete a topic")
-route("GET topics/{topic}/settings", "topic_settings", "A topic's settings", thing(items=many(thing(
+IN_EFFECT = thing(items=many(named("Setting", thing(
     name=TEXT, value=maybe(TEXT), source=word("topic broker cluster file default"),
-    default=maybe(TEXT), sensitive=BOOL, documentation=maybe(TEXT)))))
+    default=maybe(TEXT), sensitive=BOOL, documentation=maybe(TEXT),
+    read_only=said(BOOL, "Only the broker's file can change it, at a restart.")))))
+route("GET topics/{topic}/settings", "topic_settings", "A topic's settings", IN_EFFECT)
+route("GET brokers/{broker}/settings", "broker_settings", "A broker's settings", IN_EFFECT)
+route("PATCH brokers/{broker}", "broker_change", "Change settings of one broker", query=DRY,
+      body=thing(settings=SETTINGS))
+route("PATCH brokers", "broker_change", "Change settings of all brokers that have no own value",
+      query=DRY, body=thing(settings=SETTINGS))
 WHICH = {"id": said(TEXT, "Without it, the topic of this name that was deleted last.")}
 route("GET deleted-topics", "deleted_topics", "List deleted topics that are still kept", page(thing(
     name=TEXT, id=TEXT, partitions=INT, size_bytes=INT, deleted=TIME, until=TIME,
@@ -336,7 +343,7 @@ route("GET why/{resource}/{subject}", "why", "Explain the state of a topic, grou
 route("GET why/{resource}/{subject}/{partition}", "why", "The same for a topic's partition",
       REASONS)
 
-# ---- users, ACLs, SQL
+# ---- users, ACLs, quotas, SQL
 
 MECHANISM = word("SCRAM-SHA-256 SCRAM-SHA-512")
 TARGET = {"principal": said(TEXT, "Such as User:alice."), "host": {**TEXT, "default": "*"},
@@ -356,6 +363,15 @@ route("POST acls", "acl_create", "Add an ACL",
 route("DELETE acls", "acl_delete", "Delete one ACL", thing(deleted=INT), query=ACL)
 route("GET acls/check", "acl_check", "What a principal may do with a resource",
       thing(allowed=many(TEXT)), query=TARGET)
+ENTITY = named("Entity", said(
+    form("", **dict.fromkeys(("user", "client-id", "ip"), maybe(TEXT))),
+    "A user, a client id, both, or an address. Null: each one that has no quota of its own."))
+QUOTAS = ("producer_byte_rate consumer_byte_rate request_percentage controller_mutation_rate "
+          "connection_creation_rate")
+route("GET quotas", "quotas", "List quotas",
+      page(thing(entity=ENTITY, name=word(QUOTAS), value=maybe(REAL))), query=PAGING)
+route("PATCH quotas", "quota_change", "Set quotas, or remove them with null", query=DRY,
+      body=thing(entity=ENTITY, quotas=form("", **dict.fromkeys(QUOTAS.split(), maybe(REAL)))))
 route("POST sql", "sql", "Run a SELECT on the metadata", reads=True, body=thing(query=TEXT),
       answer=thing(columns=many(TEXT), rows=many(many({"type": ["string", "integer", "null"]})),
                    cut=said(BOOL, "There are more rows."), ms=INT))

@@ -144,6 +144,9 @@ BODIES = {
     "PUT topics/{topic}/partitions/{partition}/replicas": {"replicas": [1, 2, 3]},
     "POST topics/{topic}/messages": {"value": "v"}, "PUT users/{user}": {"password": "p"},
     "POST groups/{group}/offsets": {"to": "oldest", "topic": "example", "dry_run": False},
+    **dict.fromkeys(("PATCH brokers", "PATCH brokers/{broker}"),
+                    {"settings": {"log.roll.jitter.ms": 0}}),
+    "PATCH quotas": {"entity": {"user": "someone"}, "quotas": {"producer_byte_rate": 1000}},
     "POST acls": ACL, "POST sql": {"query": "SELECT 1"},
     "POST session": {"user": "example", "password": "p"}}
 QUERIES = {"POST topics/{topic}/redrive": {"group": "example-queue"},

@@ -52,6 +52,36 @@ def test_create_produce_search_tail_and_reset(tab, nodes):
     tab.excuse("status of 404")  # The page may ask for the group once more.
 
 
+def test_a_setting_is_changed_for_one_broker_and_for_all(tab):
+    tab.open("broker", id=2, tab="settings", filter="log.roll.ms")
+    tab.act("Change", {"Value": "7200000", "For": "Broker 2"})
+    expect(tab.row("")).to_contain_text("7200000 2 hbroker")
+    tab.act("Change", {"Value": "10800000", "For": "All brokers"})
+    expect(tab.page.get_by_text("This broker keeps its own value.")).to_be_visible()
+    tab.act("Unset")
+    expect(tab.row("")).to_contain_text("10800000 3 hcluster")
+    tab.act("Unset")
+    tab.shows("7 days")
+
+
+def test_a_quota_is_set_changed_and_removed(tab):
+    tab.open("quotas")
+    tab.begin("Set quota", {"For": "An IP address", "IP address": "192.0.2.1", "Limit": "0"})
+    tab.press("Set quota", tab.dialog)
+    expect(tab.dialog.get_by_role("alert")).to_contain_text("greater than 0: connection_creation")
+    tab.excuse("status of 400")
+    tab.fill({"For": "A user with a client id", "User": "ann", "Quota": "consumer_byte_rate",
+              "Limit": "1000000"})
+    assert tab.flaws() == []
+    tab.confirm("Set quota")
+    expect(tab.row("ann")).to_contain_text("Client id defaultconsumer_byte_rate1000000 1 MB/s")
+    assert tab.flaws() == []
+    tab.act("Change", {"Limit": "2000000"})
+    tab.shows("2 MB/s")
+    tab.act("Remove")
+    tab.shows("There are no quotas yet.")
+
+
 def test_a_topic_is_configured_grown_emptied_and_deleted(tab, nodes):
     write(nodes, nodes.create_topic("brief"), [b"x"] * 4)
     tab.open("topic", name="brief", tab="settings", filter="segment.ms")

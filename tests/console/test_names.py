@@ -94,3 +94,12 @@ def test_users_and_acls(admin):
         assert_text(admin, times=2)
         admin.confirm("Delete")
         expect(admin.row(SHOWN)).to_have_count(0)
+
+
+def test_quotas(tab):
+    tab.open("quotas")
+    tab.act("Set quota", {"User": WRITTEN, "Limit": "1000"})
+    tab.begin("Remove", within=tab.row(SHOWN))
+    assert_text(tab, times=2)
+    tab.confirm("Remove")
+    expect(tab.row(SHOWN)).to_have_count(0)

@@ -10,6 +10,7 @@ NOON_MS = 1_700_049_600_000  # 2023-11-15 12:00:00 UTC
 PAGES = {
     "overview": "Broker 3",
     "broker?id=2": "Free on disk",
+    "broker?id=2&tab=settings&filter=listener": "Needs a restart",
     "map": "orders",
     "partition?topic=orders&partition=1": "preferred leader",
     "topics": "compacted",
@@ -29,6 +30,7 @@ PAGES = {
     "charts": "Traffic",
     "clients": "confluent-kafka-python",
     "acls": "authorizer.class.name",
+    "quotas": "There are no quotas yet.",
     "nowhere": "There is no such page.",
 }
 

@@ -1,7 +1,9 @@
-// One broker: its load, whether it may be stopped now, and its drain.
+// One broker: its load, whether it may be stopped now, its settings, and its drain.
 import { Charts } from "../lib/chart.js";
 import { send, useApi } from "../lib/data.js";
 import { Action } from "../lib/forms.js";
+import { tabs } from "../lib/list.js";
+import { Settings } from "../lib/settings.js";
 import {
   brokerBadge,
   bytes,
@@ -77,6 +79,33 @@ function details(broker) {
     <${Charts} of=${{ broker: id }} kinds=${["traffic", "disk"]} />`;
 }
 
+/** @type {[string, string][]} */
+const TABS = [
+  ["", "State"],
+  ["settings", "Settings"],
+];
+
+/** @param {Broker} broker @param {Query} query */
+function tabContent(broker, { tab, filter }) {
+  if (tab !== "settings") return details(broker);
+  const path = `brokers/${broker.id}`;
+  const scopes = [
+    {
+      source: "cluster",
+      path: "brokers",
+      title: "All brokers",
+      unset: "All brokers use the value of their files again, or the default.",
+    },
+    {
+      source: "broker",
+      path,
+      title: `Broker ${broker.id}`,
+      unset: "The broker uses the value of all brokers again, or else its file's or the default.",
+    },
+  ];
+  return html`<${Settings} path="${path}/settings" scopes=${scopes} filter=${filter} />`;
+}
+
 /** @param {{query: Query}} props */
 export default function BrokerPage({ query }) {
   /** @type {Answer<Cluster>} */
@@ -85,5 +114,9 @@ export default function BrokerPage({ query }) {
   const beside = broker && [brokerBadge(broker), muted(broker.address)];
   return html`
     <${Heading} title="Broker ${query.id}" beside=${beside}>${broker && drainActions(broker)}<//>
-    ${loaded(answer, () => (broker ? details(broker) : nothing("There is no such broker.")))}`;
+    ${loaded(answer, () =>
+      broker
+        ? [tabs("tab", TABS, { id: broker.id }), tabContent(broker, query)]
+        : nothing("There is no such broker."),
+    )}`;
 }

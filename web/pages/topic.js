@@ -3,12 +3,12 @@ import { Charts } from "../lib/chart.js";
 import { pathOf, useApi, withParams } from "../lib/data.js";
 import { PagedTable, tabs } from "../lib/list.js";
 import { legend, PARTITION_COLUMNS } from "../lib/replicas.js";
+import { Settings } from "../lib/settings.js";
 import { badge, bytes, count, facts, Heading, html, loaded, rate } from "../lib/view.js";
 import { Why } from "../lib/why.js";
 import { GroupTable } from "./groups.js";
 import { topicActions } from "./topic/actions.js";
 import { Messages } from "./topic/messages.js";
-import { Settings } from "./topic/settings.js";
 
 /** @type {[string, string][]} */
 const TABS = [
@@ -28,8 +28,12 @@ function tabContent(topic, query) {
         noun="partition" columns=${PARTITION_COLUMNS} empty="No further partitions." />`;
     case "groups":
       return html`<${GroupTable} topic=${topic} />`;
-    case "settings":
-      return html`<${Settings} topic=${topic} filter=${query.filter} />`;
+    case "settings": {
+      const unset = "The topic uses the brokers' default again.";
+      const scope = { source: "topic", path: pathOf("topics", topic), title: "", unset };
+      return html`<${Settings} path=${pathOf("topics", topic, "/settings")} scopes=${[scope]}
+        filter=${query.filter} />`;
+    }
     case "charts":
       return html`<${Charts} of=${{ topic }} kinds=${["traffic", "records", "disk"]} />`;
     case "why":

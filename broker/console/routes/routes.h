@@ -21,6 +21,7 @@ route_run route_groups, route_group, route_group_delete, route_reset;
 route_run route_queues, route_queue, route_queue_pause, route_queue_history, route_redrive;
 route_run route_users, route_user_set, route_user_delete;
 route_run route_acls, route_acl_create, route_acl_delete, route_acl_check;
+route_run route_broker_settings, route_broker_change, route_quotas, route_quota_change;
 route_run route_mirrors;
 route_run route_subjects, route_subject;
 route_run route_events, route_why, route_sql;

@@ -1,13 +1,12 @@
-/* Topics and their settings. */
+/* Topics. */
 #include "broker/console/routes/health.h"
 #include "broker/console/routes/routes.h"
+#include "broker/console/routes/settings.h"
 #include "broker/console/routes/sizes.h"
 #include "broker/core/cluster/own_verdict.h"
 #include "broker/core/config/topic_settings.h"
-#include "broker/core/requests/config_change.h"
 #include "coord/image/topic_name.h"
 
-#define SETTINGS_MAX 256
 #define SORTS                                                                                      \
     "name, -name, partitions, -partitions, size_bytes, -size_bytes, records, -records, "           \
     "bytes_in, -bytes_in"
@@ -98,63 +97,6 @@ void route_topic(struct call *c)
     topic_put(c, row.item);
 }
 
-/* --- Settings --- */
-
-/* Its default is what the topic would have without a value of its own. */
-static void setting_put(struct call *c, const struct describe_configs_config *s)
-{
-    static const char *const SOURCES[] = {"default", "topic", "broker", "cluster", "file"};
-    const struct topic_config *known = topic_config_find(s->name);
-    struct config_node node = topic_config_node(c->parts->config);
-    struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX] = {0};
-    struct buffer *b = &c->out;
-    if (known != NULL && !s->is_sensitive)
-        topic_config_layers(c->img, NULL, known, &node, layers);
-    json_open(b, '{');
-    json_key_text(b, "name", s->name);
-    json_key_text(b, "value", s->value);
-    put_word(b, "source",
-             SOURCES[(size_t)s->config_source < ARRAY_COUNT(SOURCES) ? s->config_source : 0]);
-    json_key_text(b, "default", layers[0].value);
-    put_bool(b, "sensitive", s->is_sensitive);
-    json_key_text(b, "documentation", s->documentation);
-    json_close(b, '}');
-}
-
-void route_topic_settings(struct call *c)
-{
-    struct describe_configs_resource topic = {.resource_type = CONFIG_RESOURCE_TOPIC,
-                                              .resource_name = argument_text(c, "topic"),
-                                              .configuration_keys_count = -1};
-    struct describe_configs_request in = {
-        .resources = &topic, .resources_count = 1, .include_documentation = true};
-    const struct describe_configs_response *out = ask_here(c, API_DESCRIBE_CONFIGS, &in);
-    if (out == NULL || !ask_has(c, out->results_count, 1) ||
-        !call_check(c, out->results->error_code, out->results->error_message))
-        return;
-    json_open(&c->out, '{');
-    put_open(&c->out, "items", '[');
-    FOR_EACH (s, out->results->configs, out->results->configs_count)
-        setting_put(c, s);
-    json_close(&c->out, ']');
-    json_close(&c->out, '}');
-}
-
-/* Returns the first of the body's settings, or NULL. There are at most SETTINGS_MAX. */
-static const struct json *settings_given(struct call *c)
-{
-    const struct json *map = argument(c, "settings");
-    int count = 0;
-    if (map == NULL)
-        return NULL;
-    for (const struct json *s = map->first; s != NULL; s = s->next)
-        count++;
-    if (map->kind == JSON_MAP && count <= SETTINGS_MAX)
-        return map->first;
-    call_invalid(c, "\"settings\" has to be an object with at most %d keys.", SETTINGS_MAX);
-    return NULL;
-}
-
 /* --- Changes --- */
 
 void route_topic_create(struct call *c)
@@ -182,25 +124,6 @@ void route_topic_create(struct call *c)
     json_close(&c->out, '}');
 }
 
-static void settings_change(struct call *c, bool dry_run)
-{
-    struct incremental_alter_configs_resource topic = {
-        .resource_type = CONFIG_RESOURCE_TOPIC,
-        .resource_name = argument_text(c, "topic"),
-        .configs = incremental_alter_configs_config_array(&c->arena, SETTINGS_MAX)};
-    for (const struct json *s = settings_given(c); s != NULL; s = s->next)
-        topic.configs[topic.configs_count++] = (struct incremental_alter_configs_config){
-            .name = s->key,
-            .config_operation = s->kind == JSON_NULL ? CONFIG_DELETE : CONFIG_SET,
-            .value = argument_scalar(c, s)};
-    struct incremental_alter_configs_request in = {
-        .resources = &topic, .resources_count = 1, .validate_only = dry_run};
-    const struct incremental_alter_configs_response *out =
-        ask_here(c, API_INCREMENTAL_ALTER_CONFIGS, &in);
-    if (out != NULL && ask_has(c, out->responses_count, 1))
-        call_check(c, out->responses->error_code, out->responses->error_message);
-}
-
 static void partitions_add(struct call *c, bool dry_run)
 {
     struct create_partitions_topic topic = {.name = argument_text(c, "topic"),
@@ -220,11 +143,12 @@ void route_topic_change(struct call *c)
     if (!grows && !sets)
         call_invalid(c, "The body needs \"partitions\" or \"settings\".");
     if (grows && sets && !dry_run)
-        settings_change(c, true); /* so that a wrong setting leaves the partitions as they are */
+        settings_change_topic(c,
+                              true); /* so that a wrong setting leaves the partitions as they are */
     if (grows)
         partitions_add(c, dry_run);
     if (sets)
-        settings_change(c, dry_run);
+        settings_change_topic(c, dry_run);
 }
 
 void route_topic_delete(struct call *c)

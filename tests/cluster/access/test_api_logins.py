@@ -108,7 +108,7 @@ def test_who_may_only_describe_changes_nothing_and_reads_no_records(admin, user,
     for method, pattern, _ in api.routes():
         path, body, query = example(method, pattern)
         allowed = method == "GET" and not any(
-            part in pattern for part in ("messages", "settings", "subjects/"))
+            part in pattern for part in ("messages", "settings", "quotas", "subjects/"))
         status = 404 if pattern == "queues/{group}" else 200 if allowed else 403  # there is none
         if not pattern.startswith("session"):
             assert api.ask(method, path, body, **query)[0] == status, pattern
@@ -135,6 +135,24 @@ def test_a_change_is_audited_under_the_callers_name(admin, user, api):
     api.do("POST", "topics", {"name": user})
     until(lambda: (f"User:{user}", "127.0.0.1") in
           [(e["principal"], e["address"]) for e in admin.all("events", kind="topic", subject=user)])
+
+
+def test_settings_of_brokers_and_quotas_need_rights_on_configs_and_are_audited(admin, user, api):
+    changes = [("PATCH", *example("PATCH", pattern)[:2])
+               for pattern in ("brokers", "brokers/{broker}", "quotas")]
+    allow(admin, user, "DESCRIBE_CONFIGS", "kafka-cluster", "CLUSTER")
+    api.get("quotas")
+    secrets = [s["value"] for s in api.get("brokers/3/settings")["items"] if s["sensitive"]]
+    assert set(secrets) == {None}
+    assert {api.ask(*change)[0] for change in changes} == {403}
+    allow(admin, user, "ALTER_CONFIGS", "kafka-cluster", "CLUSTER")
+    for change in changes:
+        api.do(*change)
+
+    def audited():
+        return [e for e in admin.all("events") if e["principal"] == f"User:{user}" and
+                e["kind"] != "denied"]
+    until(lambda: len(audited()) == len(changes), what="an event for each change")
 
 
 def test_a_refusal_by_the_console_itself_is_audited(admin, user, api):

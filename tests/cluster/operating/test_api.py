@@ -155,6 +155,45 @@ def test_a_topic_is_created_changed_and_deleted(shared, api):
     assert not shared.seen_by(3, "life")
 
 
+def test_a_setting_is_changed_for_one_broker_or_for_all(api):
+    def shown(broker, name="log.roll.ms"):
+        found, = (s for s in api.get(f"brokers/{broker}/settings")["items"] if s["name"] == name)
+        return found["value"], found["source"], found["default"], found["read_only"]
+    week = "604800000"
+    assert shown(2, "node.id")[:2] == ("2", "file") and shown(2, "node.id")[3]
+    for wrong in {"node.id": 5}, {"log.roll.ms": "soon"}, None:
+        assert api.refusal("PATCH", "brokers/2", {"settings": wrong}) == INVALID
+    assert api.refusal("GET", "brokers/9/settings")[0] == 404
+    api.do("PATCH", "brokers/2", {"settings": {"log.roll.ms": 7000000}})
+    api.do("PATCH", "brokers", {"settings": {"log.roll.ms": 8000000}})
+    api.do("PATCH", "brokers", {"settings": {"log.roll.ms": 9000000}}, dry_run=True)
+    assert [shown(2), shown(3)] == [("7000000", "broker", week, False),
+                                    ("8000000", "cluster", week, False)]
+    for path in "brokers", "brokers/2":
+        api.do("PATCH", path, {"settings": {"log.roll.ms": None}})
+    assert shown(2) == (week, "default", week, False)
+
+
+def test_quotas_are_set_listed_and_removed(api):
+    quotas = [({"client-id": None, "user": "paged"}, "request_percentage", 12.5),
+              ({"user": "paged"}, "consumer_byte_rate", 10**12),
+              ({"user": "paged"}, "producer_byte_rate", 1024)]
+    for entity, name, value in quotas:
+        api.do("PATCH", "quotas", {"entity": entity, "quotas": {name: value}})
+        api.do("PATCH", "quotas", {"entity": entity, "quotas": {name: 1}}, dry_run=True)
+    for wrong in "1k", "", "nan", 0, 1.5, True:
+        assert api.refusal("PATCH", "quotas", {"entity": {"user": "paged"},
+                                               "quotas": {"producer_byte_rate": wrong}}) == INVALID
+    for entity in {}, {"team": "paged"}, {"user": "paged", "ip": "127.0.0.1"}:
+        assert api.refusal("PATCH", "quotas",
+                           {"entity": entity, "quotas": {"producer_byte_rate": 1}}) == INVALID
+    listed = [tuple(q.values()) for q in api.all("quotas", filter="paged", limit=1)]
+    assert sorted(listed, key=lambda q: q[2]) == sorted(quotas, key=lambda q: q[2])
+    for entity, name, _ in quotas:
+        api.do("PATCH", "quotas", {"entity": entity, "quotas": {name: None}})
+    assert api.all("quotas", filter="paged") == []
+
+
 def test_lists_come_sorted_in_pages_of_100_and_skip_nothing(shared, api):
     names = [f"paged-{i:03}" for i in range(105)]
     with shared.connect(1) as conn:

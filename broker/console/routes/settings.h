@@ -1,0 +1,11 @@
+/* The field `settings` of a request's body. */
+#pragma once
+
+#include "broker/console/call.h"
+
+#define SETTINGS_MAX 256
+
+/* Returns the first of the body's settings, or NULL. There are at most SETTINGS_MAX. */
+const struct json *settings_given(struct call *c);
+/* Gives them to the topic of the path. A refusal fails the call. */
+void settings_change_topic(struct call *c, bool dry_run);
