@@ -6,6 +6,8 @@ import signal
 import subprocess
 import time
 
+from relay import GATEWAY, deny_names
+
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BASE = os.environ.get("BASE", "")
 SUITE = "trixie"
@@ -88,8 +90,8 @@ class Engine:
         if not os.path.isdir("/run/systemd/system"):
             # Otherwise all containers together get the CPU share of one process of another test.
             command.append("--cgroup-parent=/")
-        command = self.enter() + command if inside else \
-            command + ["--bridge=none", "--iptables=false"]
+        command = [*self.enter(), *command, f"--bip={GATEWAY}/16", f"--dns={GATEWAY}"] \
+            if inside else command + ["--bridge=none", "--iptables=false"]
         command = ["unshare", "--mount", *command] # its mounts disappear when it exits
         with open(f"{self.dir}/dockerd.log", "ab") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=log)
@@ -100,6 +102,8 @@ class Engine:
                 with open(f"{self.dir}/dockerd.log", encoding="utf-8") as log:
                     raise Skip(f"no Docker engine runs here: {log.read().strip()[-300:]}")
             time.sleep(0.2)
+        if inside:
+            deny_names(self.namespace)
 
     def stop(self):
         if self.process is not None:

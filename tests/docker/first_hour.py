@@ -6,7 +6,7 @@ import shlex
 
 import recovery
 from composed import READY, Load, blocks, expect
-from engine import ROOT, base_image, check_image, download, say, until
+from engine import ROOT, base_image, check_image, download, mirror, say, until
 from relay import listen_in, relayed_mirror
 from stories import CONSOLES, expect_brokers, expect_consoles, plain_up_changes_nothing
 
@@ -28,7 +28,7 @@ def first_command(cluster, line):
     # Debian's image cannot be pulled here, and the namespace has no way to the mirror.
     override = cluster.dir / "docker-compose.override.yml"
     builder = "broker-1" if cluster.command == "docker compose" else "secrets"
-    with relayed_mirror(cluster.engine) as host:
+    with relayed_mirror(cluster.engine.namespace, mirror()) as host:
         override.write_text(json.dumps({"services": {builder: {"build": {
             "args": {"BASE": base_image(cluster.engine), "BUILD_TYPE": BUILD_TYPE},
             "extra_hosts": [host]}}}}))
@@ -86,7 +86,7 @@ def walk(cluster, is_open):
         return text if is_open else text.removeprefix(OPEN)
 
     text = pathlib.Path(ROOT, "README.md").read_text(encoding="utf-8")
-    first_command(cluster, line_for(re.search(r"^\| container \| `(.*?)`", text, re.M)[1]))
+    first_command(cluster, line_for(re.search(r"^\| \[container\S* \| `(.*?)`", text, re.M)[1]))
     up, alias, *lines = blocks("README.md", "Kill a node, add a broker")[0].splitlines()
     lines = iter(lines)
 
@@ -144,9 +144,8 @@ def readme_secured(cluster):
 
 def included(cluster):
     """The manual's project, with kcat as its application. Another program has port 9092."""
-    cluster.folder = "../shop"
-    shop = cluster.dir / cluster.folder
-    shop.mkdir()
+    cluster.folder = ".."
+    shop = cluster.dir.parent
     (project,) = blocks(recovery.PAGE, "An application beside the cluster")
     (shop / "compose.yaml").write_text(project)
     (shop / "Dockerfile").write_text('FROM millrace-quick\nUSER 4711\nENTRYPOINT ["true"]\n')
@@ -159,7 +158,7 @@ def included(cluster):
         cluster.shell("MILLRACE_PORT=9192 MILLRACE_PORT_4=9195 docker compose up -d")
         plain_up_changes_nothing(cluster)
         expect("a broker is added to this project",
-               "on port 9195" in cluster.shell("../millrace/deploy/compose add"), True)
+               "on port 9195" in cluster.shell("millrace/deploy/compose add"), True)
     cluster.become_admin()
     listed = cluster.shell("kcat -b 127.0.0.1:9192 -L -J " + shlex.join(cluster.login))
     expect("clients are told the chosen ports",
