@@ -191,10 +191,19 @@ static void retry(struct log_dir *dir)
 
 /* --- Telling --- */
 
-static void cause_find(void *cause, struct replica_entry *e)
+struct cause {
+    int error; /* -errno; 0: none */
+    char file[FS_PATH_MAX];
+};
+
+static void cause_find(void *arg, struct replica_entry *e)
 {
-    if (*(int *)cause == 0)
-        *(int *)cause = e->disk_error;
+    struct cause *cause = arg;
+    if (cause->error != 0 || e->disk_error == 0)
+        return;
+    cause->error = e->disk_error;
+    if (e->refused_path != NULL)
+        snprintf(cause->file, sizeof(cause->file), " for %s", e->refused_path);
 }
 
 static void tell(struct log_dir *dir)
@@ -202,16 +211,18 @@ static void tell(struct log_dir *dir)
     struct troubles *troubles = dir->owner->options.troubles;
     struct outage *o = &dir->outage;
     bool full = replicas_folder_health(dir->owner, (int)(dir - dir->owner->dirs)).full;
-    int cause = dir->failed ? o->error : full ? -ENOSPC : 0;
-    if (atomic_exchange(&o->troubled, false) && cause == 0)
+    struct cause cause = {.error = dir->failed ? o->error : full ? -ENOSPC : 0};
+    if (atomic_exchange(&o->troubled, false) && cause.error == 0)
         replicas_each_in(dir, cause_find, &cause);
-    if (cause != 0)
+    if (cause.error != 0) {
+        char text[FS_PATH_MAX + 100];
+        snprintf(text, sizeof(text), "%s%s", strerror(-cause.error), cause.file);
         atomic_store(&o->troubled, true);
-    if (cause != o->told && cause != 0)
-        troubles_set(troubles, TROUBLE_FOLDER, -1, dir->path, strerror(-cause));
-    else if (cause != o->told)
+        troubles_set(troubles, TROUBLE_FOLDER, -1, dir->path, text);
+    } else if (o->told != 0) {
         troubles_clear(troubles, TROUBLE_FOLDER, -1, dir->path);
-    o->told = cause;
+    }
+    o->told = cause.error;
 }
 
 void dirs_check(struct log_dir *dir)

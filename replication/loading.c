@@ -152,6 +152,19 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
     return ERR_NONE;
 }
 
+/* Keeps the cause for the node's troubles (dirs.c). */
+static void refusal_keep(struct replica_entry *e, enum error_code err)
+{
+    const struct disk_refusal *last = disk_last_refusal();
+    free(e->refused_path);
+    e->refused_path = NULL;
+    if (err != ERR_KAFKA_STORAGE_ERROR || last->error == 0 || fs_error_passes(last->error))
+        return;
+    e->disk_error = last->error;
+    e->refused_path = slice_to_text(slice_from_text(last->path));
+    atomic_store(&replica_log_dir(e)->outage.troubled, true);
+}
+
 enum error_code replica_open_log(struct replica_entry *e, const struct partition_config *config)
 {
     bool whole = true, settled = false;
@@ -159,7 +172,9 @@ enum error_code replica_open_log(struct replica_entry *e, const struct partition
     if (rc != 0)
         return fs_is_short(rc) || rc == -ENOTEMPTY ? ERR_REPLICA_NOT_AVAILABLE
                                                    : ERR_KAFKA_STORAGE_ERROR;
+    disk_last_refusal()->error = 0;
     enum error_code err = open_log(e, config, settled);
+    refusal_keep(e, err);
     if (err == ERR_NONE && !whole)
         (void)!log_note_loss(partition_log(e->base.partition));
     if (err == ERR_NONE) {

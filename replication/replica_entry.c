@@ -147,6 +147,7 @@ static void entry_free(struct replica_entry *e)
     loan_deinit(&e->loan);
     mutex_deinit(&e->base.lock);
     mutex_deinit(&e->base.rules_lock);
+    free(e->refused_path);
     free(e->topic);
     free(e);
 }

@@ -63,9 +63,10 @@ struct replica_entry {
     bool start_unnoted;         /* retention has deleted segments since checkpoint_note() */
     /* Segments of the closed log, with references. They are synced before it is opened again. */
     VEC(struct segment *) unsynced;
-    int disk_error;    /* -errno that has taken it offline; 0: none is known */
-    bool doubtful;     /* it is reported as LOG_DOUBTFUL, until the metadata is sure of it */
-    bool told_damaged; /* it was reported as LOG_DAMAGED; only for replicas_apply()'s thread */
+    int disk_error;     /* -errno that has taken it offline; 0: none is known */
+    char *refused_path; /* owned; the file that has caused it, or NULL */
+    bool doubtful;      /* it is reported as LOG_DOUBTFUL, until the metadata is sure of it */
+    bool told_damaged;  /* it was reported as LOG_DAMAGED; only for replicas_apply()'s thread */
     struct log_peek left_of_log; /* likewise: what was reported */
     bool was_open; /* its log was closed while the node ran, so the last clean stop says nothing */
     int32_t closed_in_epoch; /* the leader epoch at that time */

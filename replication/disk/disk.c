@@ -2,6 +2,7 @@
 #include "replication/disk/disk.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "proto/base/clock.h"
@@ -24,6 +25,23 @@ static int note(struct disk *d, int err)
         atomic_fetch_add(&d->denials, 1);
     if (err == -EIO)
         atomic_store(&d->broken, true);
+    return err;
+}
+
+struct disk_refusal *disk_last_refusal(void)
+{
+    static _Thread_local struct disk_refusal last;
+    return &last;
+}
+
+/* Logs look for files that need not exist. */
+static int refusal_note(const char *path, int err)
+{
+    struct disk_refusal *last = disk_last_refusal();
+    if (err < 0 && err != -ENOENT && err != -EEXIST) {
+        last->error = err;
+        snprintf(last->path, sizeof(last->path), "%s", path);
+    }
     return err;
 }
 
@@ -134,7 +152,7 @@ static int disk_open(void *arg, const char *path, enum fs_open_mode mode, struct
 {
     struct disk *d = arg;
     struct meter_call *call = begin(d);
-    return end(d, call, d->below->open(d->below->arg, path, mode, file));
+    return refusal_note(path, end(d, call, d->below->open(d->below->arg, path, mode, file)));
 }
 
 static int disk_write(void *arg, struct fs_file file, const struct iovec *parts, int count,
@@ -206,7 +224,11 @@ static int disk_list(void *arg, const char *path, int (*each)(void *each_arg, co
 {
     struct disk *d = arg;
     int result = d->below->list(d->below->arg, path, each, each_arg);
-    return fs_is_denied(result) ? note(d, result) : result;
+    if (!fs_is_denied(result))
+        return result;
+    if (disk_last_refusal()->error != result) /* else each() has passed on that of a file */
+        refusal_note(path, result);
+    return note(d, result);
 }
 
 static int64_t disk_free_bytes(void *arg, const char *path)

@@ -22,5 +22,13 @@ struct disk {
     atomic_bool broken; /* a sync has failed, or the device has: the page cache may be wrong */
 };
 
+/* The last file or folder that this thread could not open or list, on any disk. The logs pass only
+ * an error code on, and a report needs the name. */
+struct disk_refusal {
+    int error; /* -errno; 0: there was none since the caller has cleared it */
+    char path[FS_PATH_MAX];
+};
+struct disk_refusal *disk_last_refusal(void);
+
 void disk_init(struct disk *d, const struct fs *below);
 void disk_deinit(struct disk *d);

@@ -60,6 +60,19 @@ def service(monkeypatch):
         assert not cluster.faults()
 
 
+def test_a_segment_of_root_is_named_with_its_error(service):
+    cluster = service(1)
+    cluster.stop(1)
+    segment, = cluster.data(1).glob("orders-0/*.log")
+    os.chown(segment, 0, 0)
+    segment.chmod(0o600)
+    cluster.start_only(1)
+    for words in "cluster status --full", "why topic orders", "doctor":
+        until(lambda: f"Permission denied for {segment}" in subprocess.run(
+            [BINARY, *words.split(), "-b", cluster.address(1)], capture_output=True, text=True,
+            check=False).stdout, what=f"the cause from {words}")
+
+
 def test_root_restores_as_the_owner_and_another_user_is_refused(service, tmp_path):
     cluster = service(1)
     file, data = cluster.dir / "node-1" / "server.properties", cluster.data(1)
