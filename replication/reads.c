@@ -135,6 +135,19 @@ int64_t replica_time_at(struct replica *r, int64_t offset)
     return time;
 }
 
+int64_t replica_waiting_since(struct replica *r, int64_t offset)
+{
+    int64_t time = -1;
+    mutex_lock(&r->lock);
+    struct partition *p = r->partition;
+    if (check_role(p, -1, false) == ERR_NONE)
+        time = MAX(offset, partition_start_offset(p)) < log_start_offset(partition_log(p))
+                   ? tier_time_at(ENTRY(r)->owner->tier, p, offset)
+                   : log_waiting_since(partition_log(p), offset, partition_high_watermark(p));
+    mutex_unlock(&r->lock);
+    return time;
+}
+
 enum error_code replica_epoch_end(struct replica *r, int32_t current_leader_epoch, int32_t asked,
                                   int32_t *epoch, int64_t *end_offset)
 {

@@ -7,6 +7,7 @@
 #pragma once
 
 #include "replication/log/log_txn.h"
+#include "replication/log/log_waiting.h"
 #include "replication/partition/fetcher.h"
 #include "replication/partition/partition_holds.h"
 #include "replication/replicas.h"
@@ -70,6 +71,10 @@ enum error_code replica_list_offset(struct replica *r, int32_t current_leader_ep
 
 /* Returns log_time_at(), or -1 if this replica does not lead. It may read from the disk. */
 int64_t replica_time_at(struct replica *r, int64_t offset);
+
+/* Returns log_waiting_since() below the high watermark, or -1 if this replica does not lead. The
+ * store is not read for this, so all that is only there counts. */
+int64_t replica_waiting_since(struct replica *r, int64_t offset);
 
 /* For OffsetForLeaderEpoch: partition_epoch_end() on the leader. */
 enum error_code replica_epoch_end(struct replica *r, int32_t current_leader_epoch, int32_t asked,

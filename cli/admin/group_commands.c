@@ -118,6 +118,26 @@ static void describe_json(const struct group *g)
     json_end(&b);
 }
 
+/* During a rebalance of a classic group, these are all of its members. */
+static void idle_members_print(const struct group *g)
+{
+    struct table t = {.heads = "MEMBER WITHOUT PARTITIONS|CLIENT|HOST"};
+    FOR_EACH (m, g->members, g->members_count) {
+        bool reads = false;
+        FOR_EACH (p, g->parts.items, g->parts.count)
+            reads = reads || p->member == m;
+        if (reads)
+            continue;
+        table_add_text(&t, m->id);
+        table_add_text(&t, m->client);
+        table_add_text(&t, m->host);
+    }
+    if (t.cells.count > 0) {
+        putchar('\n');
+        table_print(&t);
+    }
+}
+
 static void describe_text(const struct group *g)
 {
     struct table t = {.heads = "TOPIC|>PARTITION|>COMMITTED|>END|>LAG|CLIENT|HOST"};
@@ -153,6 +173,7 @@ static void describe_text(const struct group *g)
     if (unread > 0)
         printf("\nNot in the lag: %lld records in %lld partitions without a committed offset.\n",
                (long long)unread, (long long)without);
+    idle_members_print(g);
 }
 
 int run_group_describe(struct cluster *c, const struct args *a)

@@ -35,6 +35,7 @@ response
     holder        int8   tag=2  # an enum holder that keeps what this disk would delete
     held_offset   int64  tag=3
     local_start   int64  tag=4
+    read_at       int64  tag=5 default=-1  # the group's offset, if no record for it follows
   events          []events_row  common
     time_ms       int64
     node          int32
@@ -52,3 +53,10 @@ response
     principal     string
     address       string
     text          string
+  awaited_total   int32  tag=0  # members that hold up the group's rebalance
+  awaited         []awaited_member  tag=1  # some of them
+    client        string
+    host          string
+    waited_ms     int64
+    left_ms       int64
+    stays         bool  # after that time the group goes on, but does not remove it

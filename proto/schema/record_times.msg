@@ -10,4 +10,4 @@ request
     offset        int64
 
 response
-  timestamps  []int64
+  timestamps  []int64  # as in replication/log/log_waiting.h

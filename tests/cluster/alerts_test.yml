@@ -270,6 +270,19 @@ tests:
               ALERTS{alertname="MillraceGroupStuck", alertstate="firing", job="millrace",
               severity="warning", consumergroup="g", topic="t"}
             value: 1
+  - interval: 1m # Only a transaction's marker follows the committed offset.
+    input_series:
+      - series: >-
+          kafka_consumergroup_lag_sum{job="millrace",consumergroup="g",topic="t"}
+        values: 1x40
+      - series: >-
+          kafka_consumergroup_current_offset_sum{job="millrace",consumergroup="g",topic="t"}
+        values: 1x40
+      - series: >-
+          kafka_consumergroup_lag_seconds{job="millrace",consumergroup="g",topic="t",partition="0"}
+        values: 0x40
+    promql_expr_test:
+      - {expr: 'ALERTS{alertstate="firing"}', eval_time: 25m}
   - interval: 1m
     input_series:
       - series: >-

@@ -5,6 +5,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/order.h"
 #include "proto/client/streams_view.h"
+#include "replication/log/log_waiting.h"
 
 struct group_facts facts_of(const struct call *c, struct slice name)
 {
@@ -352,7 +353,9 @@ void facts_lag_ms(struct call *c, struct group_facts *groups, size_t count)
         const struct inspect_broker_response *out = asks[i].out;
         for (int32_t k = 0; out != NULL && k < MIN(out->timestamps_count, all[i].in.records_count);
              k++)
-            if (out->timestamps[k] >= 0)
+            if (out->timestamps[k] == LOG_NOTHING_WAITS)
+                all[i].offsets.items[k]->lag_ms = 0;
+            else if (out->timestamps[k] >= 0)
                 all[i].offsets.items[k]->lag_ms = MAX(now_ms - out->timestamps[k], 0);
         vec_deinit(&all[i].offsets);
     }

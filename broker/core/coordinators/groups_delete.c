@@ -189,17 +189,22 @@ static void expired(void *arg, enum error_code err, struct slice value)
                  error_name(err));
 }
 
+/* `by_commit`: the client gave the retention with each of these offsets. */
 static void expire_submit(struct groups *gs, struct group_slot *slot, struct delete_offsets *c,
-                          bool all) HOLDS(slot->lock)
+                          bool all, bool by_commit) HOLDS(slot->lock)
 {
     struct buffer command = {0};
     c->slot = slot->number;
     c->slot_epoch = slot->epoch;
     command_encode_delete_offsets(&command, c);
     if (c->partitions_count > 0) {
-        LOG_INFO("offsets expired", "group=" SLICE_FMT " partitions=%d", SLICE_ARG(c->group),
-                 c->partitions_count);
+        LOG_INFO("offsets expired", "group=" SLICE_FMT " partitions=%d reason=%s minutes=%lld",
+                 SLICE_ARG(c->group), c->partitions_count,
+                 by_commit ? "commit_retention" : "offsets_retention",
+                 (long long)config_number(gs->parts.config, CONFIG_OFFSETS_RETENTION_MIN));
         quorum_submit(gs->parts.quorum, &command, DELETE_MS, expired, NULL);
+    } else if (all) {
+        LOG_INFO("an unused group expired", "group=" SLICE_FMT, SLICE_ARG(c->group));
     }
     buffer_clear(&command);
     encode_put_nothing(slot, c->group, &command);
@@ -246,17 +251,20 @@ static void expire_rows(struct groups *gs, struct group_slot *slot, struct slice
     if (quorum_read_offsets(gs->parts.quorum, id, &arena, &rows, &count) == 0 &&
         quorum_read_pending_offsets(gs->parts.quorum, id, &arena, &pending, &pending_count) == 0) {
         struct delete_offsets c = {.group = id};
+        bool by_commit = true;
         c.partitions = arena_need(&arena, ((size_t)count + 1) * sizeof(*c.partitions));
         FOR_EACH (row, rows, count) {
             struct group_offset_age age = {row->topic, row->commit_time_ms, row->expire_time_ms};
-            if (group_expired(g, &age, now_ms, retention_ms) &&
-                !has_pending(row, pending, pending_count))
-                c.partitions[c.partitions_count++] =
-                    (struct command_partition){row->topic, row->partition};
+            if (!group_expired(g, &age, now_ms, retention_ms) ||
+                has_pending(row, pending, pending_count))
+                continue;
+            c.partitions[c.partitions_count++] =
+                (struct command_partition){row->topic, row->partition};
+            by_commit = by_commit && row->expire_time_ms >= 0;
         }
         bool empty = g != NULL && group_is_idle(g) && pending_count == 0 &&
                      now_ms - g->since_ms >= MIN(retention_ms, (int64_t)DELETE_MS);
-        expire_submit(gs, slot, &c, empty && c.partitions_count == count);
+        expire_submit(gs, slot, &c, empty && c.partitions_count == count, by_commit);
     }
     arena_deinit(&arena);
 }

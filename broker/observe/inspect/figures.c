@@ -78,7 +78,7 @@ static void times_fill(struct request *req)
         struct replica *r =
             replicas_find(req->parts->replicas, record->topic_id, record->partition);
         out->timestamps[out->timestamps_count++] =
-            r != NULL ? replica_time_at(r, record->offset) : -1;
+            r != NULL ? replica_waiting_since(r, record->offset) : -1;
         replica_unref(r);
         if (clock_monotonic_ms() > deadline_ms)
             break;

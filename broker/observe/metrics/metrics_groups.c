@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "proto/base/clock.h"
+#include "replication/log/log_waiting.h"
 
 static const struct metric_family MEMBERS = {"kafka_consumergroup_members", "gauge",
                                              "Members of the group."};
@@ -17,7 +18,7 @@ static const struct metric_family VALUES[VALUES_COUNT] = {
     [SECONDS] =
         {"kafka_consumergroup_lag_seconds", "gauge",
          "Age of the first record that the group has not committed, by the timestamp of its "
-         "batch. 0 if there is none."},
+         "batch. 0 if there is none. Transaction markers and aborted records do not count."},
 };
 
 enum sum { CURRENT_SUM, LAG_SUM, SUMS_COUNT };
@@ -106,12 +107,13 @@ static void offset_row(const void *arg, int family, size_t i, struct exposition 
     int64_t lag = lag_of(o);
     if (family != CURRENT && lag == SURVEY_UNKNOWN)
         return;
-    if (family == SECONDS && lag > 0 && o->time_ms < 0)
+    bool waits = lag > 0 && o->time_ms != LOG_NOTHING_WAITS;
+    if (family == SECONDS && waits && o->time_ms < 0)
         return;
     offset_labels(o, VALUES[family].name, e);
     metric_label_number(e, "partition", o->partition->index);
     if (family == SECONDS)
-        metric_real(e, lag > 0 ? (double)MAX(g->now_ms - o->time_ms, (int64_t)0) / 1000 : 0);
+        metric_real(e, waits ? (double)MAX(g->now_ms - o->time_ms, (int64_t)0) / 1000 : 0);
     else
         metric_value(e, family == CURRENT ? o->committed : lag);
 }

@@ -316,7 +316,7 @@ static void own_times_read(void *arg)
         if (p->leader != s->from.self->id || !lags(o))
             continue;
         struct replica *r = replicas_find(s->from.replicas, p->topic->id, p->index);
-        o->time_ms = r != NULL ? replica_time_at(r, o->committed) : SURVEY_UNKNOWN;
+        o->time_ms = r != NULL ? replica_waiting_since(r, o->committed) : SURVEY_UNKNOWN;
         replica_unref(r);
     }
     net_call(s->thread, end, s);

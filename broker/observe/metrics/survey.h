@@ -29,7 +29,7 @@ struct survey_offset {
     struct slice group;
     int64_t committed;
     struct survey_partition *partition;
-    int64_t time_ms; /* the timestamp of that record, or SURVEY_UNKNOWN */
+    int64_t time_ms; /* replica_waiting_since() for that offset, or SURVEY_UNKNOWN */
 };
 
 struct survey_group {

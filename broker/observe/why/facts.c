@@ -1,7 +1,7 @@
 /* Reads events, replicas and groups. */
 #include "broker/observe/why/facts.h"
 
-#include "broker/core/coordinators/groups.h"
+#include "broker/core/coordinators/groups_awaited.h"
 #include "broker/observe/events/events.h"
 #include "replication/reads.h"
 
@@ -27,8 +27,9 @@ static int64_t time_at(struct reading *reading, struct replica *r, int64_t offse
     return offset >= 0 && reading->times++ < TIMES_MAX ? replica_time_at(r, offset) : -1;
 }
 
+/* `committed` is the offset of the group that is explained, or -1. */
 static void replica_add(struct reading *reading, const struct image_topic *topic, int32_t index,
-                        bool with_age)
+                        bool with_age, int64_t committed)
 {
     struct replica *r = replicas_find(reading->parts->replicas, topic->id, index);
     if (r == NULL)
@@ -46,12 +47,15 @@ static void replica_add(struct reading *reading, const struct image_topic *topic
                                      .local_start = view.local_start_offset,
                                      .oldest_ms = -1,
                                      .txn_offset = -1,
-                                     .txn_ms = -1};
+                                     .txn_ms = -1,
+                                     .read_at = -1};
     if (view.role == PARTITION_LEADER &&
         replica_each_producer(r, producer_note, &out) == ERR_NONE) {
         out.txn_ms = time_at(reading, r, out.txn_offset);
         if (with_age && out.start_offset < out.watermark)
             out.oldest_ms = time_at(reading, r, out.start_offset);
+        if (committed >= 0 && replica_waiting_since(r, committed) == LOG_NOTHING_WAITS)
+            out.read_at = committed;
     }
     SUBSYSTEMS_CALL(reading->parts->subsystems, replica_facts, &out);
     if (view.online)
@@ -64,7 +68,7 @@ static void topic_read(struct reading *reading, const struct facts_question *q)
     const struct image_topic *topic = image_find_topic(q->img, q->in->subject);
     for (int32_t i = 0; topic != NULL && i < topic->partitions_count; i++)
         if (q->in->partition < 0 || q->in->partition == i)
-            replica_add(reading, topic, i, true);
+            replica_add(reading, topic, i, true, -1);
 }
 
 static void moving_read(struct reading *reading, const struct image *img)
@@ -72,7 +76,7 @@ static void moving_read(struct reading *reading, const struct image *img)
     FOR_EACH (topic, img->topics, img->topics_count)
         for (int32_t i = 0; i < (*topic)->partitions_count; i++)
             if ((*topic)->partitions[i].adding_count > 0)
-                replica_add(reading, *topic, i, false);
+                replica_add(reading, *topic, i, false, -1);
 }
 
 static void group_read(struct reading *reading, const struct facts_question *q, struct arena *arena,
@@ -85,14 +89,18 @@ static void group_read(struct reading *reading, const struct facts_question *q, 
     if (view.err == ERR_NONE) {
         out->group_state = slice_from_text(view.state);
         out->group_members = view.size;
+        groups_awaited(parts->groups, q->in->subject, arena, out);
     }
     if (quorum_read_offsets(parts->quorum, q->in->subject, arena, &offsets, &count) < 0)
         return;
-    FOR_EACH (offset, offsets, count) {
-        const struct image_topic *topic = image_find_topic(q->img, offset->topic);
-        bool first = offset == offsets || !slice_equal(offset[-1].topic, offset->topic);
-        for (int32_t i = 0; topic != NULL && first && i < topic->partitions_count; i++)
-            replica_add(reading, topic, i, false);
+    for (int first = 0, end = 0; first < count; first = end) {
+        const struct image_topic *topic = image_find_topic(q->img, offsets[first].topic);
+        while (end < count && slice_equal(offsets[end].topic, offsets[first].topic))
+            end++;
+        for (int32_t i = 0, at = first; topic != NULL && i < topic->partitions_count; i++) {
+            bool named = at < end && offsets[at].partition == i;
+            replica_add(reading, topic, i, false, named ? offsets[at++].offset : -1);
+        }
     }
 }
 

@@ -99,8 +99,16 @@ static void facts_keep(struct arena *arena, const struct node_facts_response *fr
         .newest_id = from->newest_id,
         .group_state = arena_copy(arena, from->group_state),
         .group_members = from->group_members,
+        .awaited_total = from->awaited_total,
+        .awaited = node_facts_awaited_member_array(arena, from->awaited_count),
         .replicas = node_facts_replica_array(arena, from->replicas_count),
         .events = node_facts_events_row_array(arena, from->events_count)};
+    FOR_EACH (member, from->awaited, from->awaited_count) {
+        struct node_facts_awaited_member *kept = &to->awaited[to->awaited_count++];
+        *kept = *member;
+        kept->client = arena_copy(arena, member->client);
+        kept->host = arena_copy(arena, member->host);
+    }
     FOR_EACH (replica, from->replicas, from->replicas_count)
         to->replicas[to->replicas_count++] = *replica;
     FOR_EACH (row, from->events, from->events_count)

@@ -22,6 +22,7 @@ void why_learn(struct why *w, const struct node_facts_response *facts)
     if (facts->group_state.size > 0) {
         w->group_state = facts->group_state;
         w->group_members = facts->group_members;
+        w->coordinator = facts;
     }
 }
 

@@ -34,11 +34,12 @@ struct why {
     const struct events_row *events; /* of the subject, the newest first */
     int32_t events_count;
     struct causes causes;     /* none if the client may not describe the cluster */
-    struct map replicas;      /* why_learn() fills these three */
+    struct map replicas;      /* why_learn() fills these four */
     struct slice group_state; /* empty: no coordinator answered */
     int32_t group_members;
-    const struct services *services; /* for subsystems */
-    void *const *found;              /* by row: what explain_begin() has found */
+    const struct node_facts_response *coordinator; /* its answer, or NULL */
+    const struct services *services;               /* for subsystems */
+    void *const *found;                            /* by row: what explain_begin() has found */
     VEC(struct explain_reason) reasons;
 };
 

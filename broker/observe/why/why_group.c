@@ -48,6 +48,7 @@ static void rebalances_tell(struct why *w)
 
 struct lag {
     int64_t total, most;
+    int64_t hollow; /* offsets of lag that have no record for the group */
     const struct committed_offset *worst;
     int known, behind; /* numbers of partitions */
     int told;
@@ -74,6 +75,10 @@ static void partition_add(struct why *w, const struct committed_offset *o, struc
     if (o->offset <= r->txn_offset && lag->told < WHY_SHOWN)
         lag->told += why_transaction(w, topic, o->partition);
     int64_t records = MAX(r->watermark - MAX(o->offset, r->start_offset), 0);
+    if (r->read_at >= 0 && o->offset >= r->read_at) {
+        lag->hollow += records;
+        records = 0;
+    }
     lag->known++;
     lag->behind += records > 0;
     lag->total += records;
@@ -92,6 +97,11 @@ static void lag_tell(struct why *w, const struct committed_offset *offsets, int 
         if (lag.known > 0)
             why_say(w, WHY_FACT, "It has read %s to the end.",
                     why_counted(w, lag.known, "partition"));
+        if (lag.hollow > 0)
+            why_more(w,
+                     " Nothing is left to read: its lag of %lld counts only transaction markers, "
+                     "and records that were aborted or compacted away.",
+                     (long long)lag.hollow);
         return;
     }
     int64_t idle_ms = w->now_ms - lag.worst->commit_time_ms;
@@ -132,12 +142,38 @@ static void unread_tell(struct why *w, const struct committed_offset *offsets, i
                 why_counted(w, partitions, "partition"), why_counted(w, records, "record"));
 }
 
+static void awaited_tell(struct why *w, const struct node_facts_response *told)
+{
+    FOR_EACH (m, told->awaited, told->awaited_count)
+        why_more(w, " It has waited %s for " SLICE_FMT " at " SLICE_FMT ", and %s it in %s.",
+                 why_duration(w, m->waited_ms),
+                 SLICE_ARG(m->client.size > 0 ? m->client : SLICE("a client")), SLICE_ARG(m->host),
+                 m->stays ? "goes on without" : "removes", why_duration(w, m->left_ms));
+    if (told->awaited_total > told->awaited_count)
+        why_more(w, " In all, it waits for %d members.", told->awaited_total);
+}
+
+/* The event is made in events/from_log.c. */
+static void expiry_tell(struct why *w)
+{
+    static const char EXPIRED[] = "its offsets expired";
+    FOR_EACH (row, w->events, w->events_count) {
+        if (!slice_equals_text(row->kind, "offsets") || row->details.size < strlen(EXPIRED) ||
+            memcmp(row->details.data, EXPIRED, strlen(EXPIRED)) != 0)
+            continue;
+        why_more(w, " Its offsets expired %s ago, because " SLICE_FMT ".",
+                 why_duration(w, w->now_ms - row->time_ms), SLICE_ARG(row->reason));
+        return;
+    }
+}
+
 enum error_code why_group(struct why *w, struct slice name, const struct committed_offset *offsets,
                           int count)
 {
     int32_t coordinator = w->img->slots[image_slot_of(name)].node_id;
     if (slice_equals_text(w->group_state, "Dead")) {
         why_say(w, WHY_PROBLEM, "The group does not exist any more.");
+        expiry_tell(w);
         why_cite(w, (struct why_filter){0}, 3);
         return w->events_count > 0 ? ERR_NONE : ERR_GROUP_ID_NOT_FOUND;
     }
@@ -157,6 +193,8 @@ enum error_code why_group(struct why *w, struct slice name, const struct committ
         why_say(w, WHY_PROBLEM,
                 "No task runs, because topics of its topology are missing or have the wrong number "
                 "of partitions. The application's log names them.");
+    if (w->coordinator != NULL)
+        awaited_tell(w, w->coordinator);
     FOR_EACH_HOOK (i, explain_group)
         SUBSYSTEMS[i]->explain_group(w, name, w->found[i]);
     lag_tell(w, offsets, count);

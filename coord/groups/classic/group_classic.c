@@ -172,6 +172,7 @@ static void generation_begin(struct group_classic *g, int64_t now_ms, struct gro
 {
     group_slice_set(&g->protocol_name, group_protocol_select(g));
     g->state = GROUP_COMPLETING_REBALANCE;
+    g->state_since_ms = now_ms;
     g->join_deadline_ms = GROUP_NEVER;
     g->sync_deadline_ms = now_ms + rebalance_timeout_ms(g);
     g->assignment_number = 0;
@@ -233,6 +234,7 @@ static void rebalance_begin(struct group_classic *g, int64_t now_ms, struct grou
     g->newcomers = false;
     g->shrunk = false;
     g->state = GROUP_PREPARING_REBALANCE;
+    g->state_since_ms = now_ms;
     g->sync_deadline_ms = GROUP_NEVER;
     int64_t wait_ms = rebalance_timeout_ms(g);
     if (g->initial) {

@@ -90,6 +90,7 @@ struct group_classic {
 
     bool shrunk; /* members left; group_classic_left() rebalances the others */
 
+    int64_t state_since_ms; /* when PREPARING or COMPLETING began */
     /* set in PREPARING */
     bool initial;          /* the group was EMPTY: wait for the delay, not for members */
     bool newcomers;        /* a member joined since the delay began */

@@ -12,6 +12,7 @@ from commands import BINARY, command
 from messages import ask
 from millrace_cluster import ROOT, until
 from ports import port_block
+from raw import groups, wire
 
 
 @pytest.fixture(scope="module")
@@ -122,6 +123,27 @@ def test_pages_and_news_miss_nothing_and_repeat_nothing(shared):
 def test_a_question_is_answered_or_its_fault_is_named(shared, words, status, said):
     done = run(shared, *words.split())
     assert done.returncode == status and said in done.stdout + done.stderr
+
+
+def test_a_rebalance_names_the_member_that_holds_it_up(shared):
+    node, long = shared.coordinator("held"), {"session_ms": 600000, "rebalance_ms": 600000}
+    with (shared.connect(node, client_id="pod-busy") as busy,
+          shared.connect(node, client_id="pod-new") as new):
+        first = until(lambda: (j := groups.join_fully(busy, "held", **long)).error == 0 and j)
+        says(shared, "group held", "sends the assignment", " s for pod-busy at 127.0.0.1")
+        assert groups.sync_group(busy, "held", first.generation, first.member).error == 0
+        new.send(wire.JOIN_GROUP, 3, groups.join_body("held", version=3, **long))
+        says(shared, "group held", "joined again")
+        for through in shared.live():
+            told = run(shared, "why", "group", "held", node=through).stdout
+            assert re.search(r"waited \d+ s for pod-busy at 127.0.0.1, and removes it in \d+ min",
+                             told) and "for pod-new" not in told
+        described = run(shared, "group", "describe", "held").stdout
+        assert re.findall(r" (pod-\w+) +/127.0.0.1", described) == ["pod-busy", "pod-new"]
+        assert groups.leave_group(busy, "held", first.member) == 0
+    member, = json.loads(run(shared, "group", "describe", "held", "--json").stdout)["members"]
+    with shared.connect(node) as conn:
+        assert groups.leave_group(conn, "held", member["member"]) == 0
 
 
 def test_a_classic_group_tells_who_left_and_why(shared):

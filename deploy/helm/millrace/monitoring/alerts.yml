@@ -131,6 +131,7 @@ groups:
           sum by (job, consumergroup, topic) (kafka_consumergroup_lag_sum) > 0
           and sum by (job, consumergroup, topic) (kafka_consumergroup_current_offset_sum)
           == sum by (job, consumergroup, topic) (kafka_consumergroup_current_offset_sum offset 5m)
+          unless max by (job, consumergroup, topic) (kafka_consumergroup_lag_seconds) == 0
         for: 15m
         labels: {severity: warning}
         annotations:
