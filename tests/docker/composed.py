@@ -39,8 +39,9 @@ class Cluster:
         self.login = []  # options of kcat
         self.host = "127.0.0.1"
         self.folder = "."  # where commands run, relative to the checkout
-        home = pathlib.Path(tempfile.mkdtemp(dir=engine.dir))
+        home = pathlib.Path(tempfile.mkdtemp(dir=engine.dir), "home")  # it may name a project
         self.dir = home / "millrace"
+        self.dir.mkdir(parents=True)
         self.environment = {**engine.environment, "DOCKER_CONFIG": str(home)}
         version = run(program, "version", "--short").strip()
         self.command = "docker-compose" if version.startswith("1.") else "docker compose"
@@ -50,7 +51,6 @@ class Cluster:
         self.compiles = not engine.docker("images", "-q", READY)
         if engine.docker("images", "-q", "millrace"):
             engine.docker("rmi", "millrace")
-        self.dir.mkdir()
         self.check_out()
         say(f"with Compose {version}")
 
