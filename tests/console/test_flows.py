@@ -1,4 +1,6 @@
 """An operator's work from beginning to end. Kafka clients check what the console did."""
+import pytest
+
 from browser import console_url
 from kafka_side import commit, committed, read, write
 from millrace_cluster import until
@@ -124,7 +126,7 @@ def test_a_topic_is_configured_grown_emptied_and_deleted(tab, nodes):
 
 
 def test_the_map_follows_a_failover_and_a_move(tab, make_cluster):
-    cluster = make_cluster(3, auto_leader_rebalance_enable="false", auto_balance="false")
+    cluster = make_cluster(3)
     leader, follower = cluster.partition(cluster.create_topic("pair", replicas=2)).replicas
     (third,) = {1, 2, 3} - {leader, follower}
     cluster.create_topic("single", replicas=1)
@@ -170,6 +172,7 @@ def test_the_map_follows_a_failover_and_a_move(tab, make_cluster):
     expect(square(tab, "pair-0", leader, "leader")).to_be_visible()
 
 
+@pytest.mark.production
 def test_the_map_follows_growth_and_a_drain(tab, make_cluster):
     cluster = make_cluster(1)
     cluster.create_topic("spread", 4, replicas=1)
