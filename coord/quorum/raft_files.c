@@ -1,4 +1,4 @@
-/* Replacements for three functions of libraft's uv_fs.c. They run in its thread pool. */
+/* Replacements for three of libraft's file functions. Two run in its thread pool. */
 #include "coord/quorum/raft_files.h"
 
 #include <errno.h>

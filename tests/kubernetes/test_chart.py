@@ -130,6 +130,8 @@ def test_the_broker_understands_the_settings(tmp_path):
     text = accepted(render(EVERYTHING))["ConfigMap", "millrace"]["data"]["server.properties"]
     run(os.environ["MILLRACE"], "secrets", tmp_path, "1@localhost")
     (tmp_path / "node-1/alice").write_text("her password")
+    for outside in "tls.crt", "tls.key":
+        (tmp_path / "node-1" / outside).symlink_to("node.pem")
     file = tmp_path / "server.properties"
     file.write_text(re.sub(r"/etc/millrace/\w+", f"{tmp_path}/node-1", text) + f"""
         listeners=INSIDE://:9092,OUTSIDE://:9094,CONTROLLER://:10092

@@ -6,10 +6,12 @@
 #include <unistd.h>
 
 #include <linux/fcntl.h>
+#include <linux/magic.h>
 #include <sys/syscall.h>
 
 int open64(const char *path, int flags, int mode);
 int fcntl64(int fd, int command, long argument);
+int fstatfs64(int fd, long *info);
 
 static int refuse(int error)
 {
@@ -39,6 +41,15 @@ int fcntl64(int fd, int command, long argument)
     if (command == F_SETFL && (argument & O_DIRECT))
         return refuse(EINVAL);
     return (int)syscall(SYS_fcntl, fd, command, argument);
+}
+
+/* libraft excuses some file systems by their type, which is the first field. */
+int fstatfs64(int fd, long *info)
+{
+    int result = (int)syscall(SYS_fstatfs, fd, info);
+    if (result == 0)
+        info[0] = FUSE_SUPER_MAGIC;
+    return result;
 }
 
 int linkat(int from_dir, const char *from, int to_dir, const char *to, int flags)
