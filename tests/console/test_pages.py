@@ -10,7 +10,7 @@ NOON_MS = 1_700_049_600_000  # 2023-11-15 12:00:00 UTC
 PAGES = {
     "overview": "Broker 3",
     "broker?id=2": "Free on disk",
-    "broker?id=2&tab=settings&filter=listener": "Needs a restart",
+    "broker?id=2&tab=settings&filter=listener": "Only in the file",
     "map": "orders",
     "partition?topic=orders&partition=1": "preferred leader",
     "topics": "compacted",

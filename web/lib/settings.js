@@ -24,7 +24,7 @@ function inWords({ name, value }) {
 
 /** @param {Scope[]} scopes @param {Setting} setting */
 function actions(scopes, { name, value, source, documentation, read_only }) {
-  if (read_only) return muted("Needs a restart");
+  if (read_only) return muted("Only in the file");
   const own = scopes.find((scope) => scope.source === source);
   const first = own ?? scopes[0];
   /** @param {{text?: string, path?: string}} values */
