@@ -4,7 +4,7 @@ foreach(name entrypoint users image compose)
   add_test(NAME docker_${name}
            COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
   set_tests_properties(docker_${name} PROPERTIES LABELS docker TIMEOUT 240 SKIP_RETURN_CODE 77
-    ENVIRONMENT "MILLRACE=$<TARGET_FILE:millrace>")
+    ENVIRONMENT "MILLRACE=$<TARGET_FILE:millrace>;MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients")
 endforeach()
 add_test(NAME docker_cluster COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run)
 set_tests_properties(docker_cluster PROPERTIES LABELS docker COST 1000 TIMEOUT 3000
