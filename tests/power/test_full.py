@@ -18,7 +18,7 @@ from raw import api, records
 from tiers import Tier, tier_settings
 
 PARTITIONS = 3
-STORAGE_ERROR = 56
+NOT_LEADER, STORAGE_ERROR = 6, 56
 
 
 def write(cluster, node, topic, size=100):
@@ -33,8 +33,15 @@ def create_on(cluster, node, name):
     with cluster.connect(node) as conn:
         assert api.create_topics(conn, [spec])[name].error == 0
     cluster.await_isr(name, 1)
+
+    def is_taken():
+        """With production's timers a node may be without its lease for a moment."""
+        error = write(cluster, node, name)
+        assert error in (0, NOT_LEADER)
+        return error == 0
+
     for _ in range(20):
-        until(lambda: write(cluster, node, name) == 0, what="a record taken")
+        until(is_taken, what="a record taken")
     return name
 
 
@@ -48,6 +55,8 @@ def check_what_is_told(cluster, node):
 
 
 def check_what_goes_on(cluster, node, admin, trimmed, spare):
+    """No first attempt needs to succeed. The node is demoted meanwhile, and then closes its
+    connections on purpose, so that clients go to the others."""
     def is_readable():
         with cluster.connect(node) as conn:
             got = api.fetch(conn, [(trimmed, 0, 0)]).partitions[0]

@@ -27,21 +27,17 @@ def folder_names(cluster, node, topic):
 
 
 def move(cluster, node, topic, partition):
-    """Moves the replica to the folder that it is not in, and returns that folder. A node that is
-    starved of CPU is demoted and closes its connections, so a request may be sent again."""
+    """Moves the replica to the folder that it is not in, and returns that folder."""
     def describe():
         with cluster.connect(node) as conn:
             folders = api.describe_log_dirs(conn)
         return all(f.error != REPLICA_NOT_AVAILABLE for f in folders.values()) and folders
 
-    def alter():
-        with cluster.connect(node) as conn:
-            assert api.alter_replica_log_dirs(conn, to, topic, partition) == 0
-        return to
-
     (to,) = [folder for folder, f in until(describe, what="loaded logs").items()
              if (topic, partition) not in f.replicas or f.replicas[topic, partition].moving]
-    return until(alter, what="an answer to the move")
+    with cluster.connect(node) as conn:
+        assert api.alter_replica_log_dirs(conn, to, topic, partition) == 0
+    return to
 
 
 def test_replicas_move_under_load_and_kills_without_a_loss(make_cluster):
