@@ -114,15 +114,16 @@ def test_c02_tail_that_only_a_paused_leader_has_is_cut(make_cluster):
     assert values(nodes, topic) == [b"first", b"second"]
 
 
-@pytest.mark.parametrize("role", ["leader", "follower", "controller"])
+@pytest.mark.parametrize("role", ["broker", "controller"])
 def test_pause_longer_than_a_session_loses_nothing(shared, role):
+    """Each node leads some of the partitions, and follows the others."""
     topic = shared.create_topic(f"paused-{role}", PARTITIONS, min_insync_replicas="2")
     with Load(shared.bootstrap(), topic, PARTITIONS, socket_timeout_ms=2000,
               topic_metadata_refresh_interval_ms=1000) as load:
         load.await_acks()
-        leader = shared.leader(topic)
-        victim = {"leader": leader, "controller": shared.controller(),
-                  "follower": next(n for n in shared.ids() if n != leader)}[role]
+        controller = shared.controller()
+        victim = controller if role == "controller" else next(
+            n for n in shared.ids() if n != controller)
         begin = time.monotonic()
         shared.pause(victim)
         witness = next(n for n in shared.ids() if n != victim)
