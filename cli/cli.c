@@ -124,9 +124,17 @@ static void options_warn(const struct args *a)
     habits_warn(a);
 }
 
+/* These have to answer while a cluster starts, to say why it takes long. */
+static bool reports(const struct cli_command *command)
+{
+    return command->kind != CONNECTED || strcmp(command->noun, "cluster") == 0 ||
+           strcmp(command->noun, "why") == 0 || strcmp(command->noun, "events") == 0;
+}
+
 static int client_prepare(struct cluster *c, const struct args *a)
 {
     signal(SIGPIPE, SIG_IGN);
+    c->awaits_start = !reports(a->command);
     int status = settings_gather(&c->settings, a);
     return status == STATUS_DONE && a->command->kind == CONNECTED ? cluster_start(c) : status;
 }

@@ -353,8 +353,10 @@ static const char *reason_to_close(const struct channel *c)
 /* Asks which versions the broker knows. This is the first request of each connection. */
 static int versions_ask(const struct login_rules *r, struct channel *c, struct buffer *why)
 {
+    /* Brokers answer version 1 even while they load their logs (request_gate.c). */
     struct api_versions_request in = {.client_software_name = SLICE("millrace-cli"),
-                                      .client_software_version = SLICE("1")};
+                                      .client_software_version =
+                                          r->awaits_start ? SLICE("2") : SLICE("1")};
     struct api_versions_response *out = arena_need(&c->versions_arena, sizeof(*out));
     int rc = channel_ask(c, API_API_VERSIONS, 3, &in, &c->versions_arena, out, r->connect_ms);
     if (rc == 0 && out->error_code == ERR_NONE) {

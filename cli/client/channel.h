@@ -17,6 +17,7 @@ struct login_rules {
     const char *user, *password;
     struct client_token *token; /* for OAUTHBEARER */
     int64_t connect_ms;         /* how long connecting may take */
+    bool awaits_start;          /* a cluster that starts lets the requests wait */
     /* Called when the broker asks for a certificate, as by SSL_set_cert_cb(). May be NULL. */
     int (*certificate_wanted)(SSL *ssl, void *arg);
     void *arg;

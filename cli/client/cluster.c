@@ -17,6 +17,7 @@
 int cluster_prepare(struct cluster *c)
 {
     int status = login_rules_read(&c->rules, &c->settings);
+    c->rules.awaits_start = c->awaits_start;
     const char *servers = setting(&c->settings, "bootstrap.servers");
     struct slice rest = slice_from_text(servers != NULL ? servers : "127.0.0.1:9092"), entry;
     c->servers.count = 0;
@@ -104,6 +105,9 @@ static bool first_again(struct cluster *c)
 {
     for (size_t i = 0; c->first == NULL && i < c->nodes.count; i++)
         c->first = connect_again(c, c->nodes.items[i].host, c->nodes.items[i].port);
+    /* A cluster that starts may not have named its brokers yet. */
+    for (size_t i = 0; c->first == NULL && c->nodes.count == 0 && i < c->servers.count; i++)
+        c->first = connect_again(c, c->servers.items[i].host, c->servers.items[i].port);
     return c->first != NULL;
 }
 
@@ -126,9 +130,10 @@ int cluster_ask(struct cluster *c, struct channel *channel, int16_t api_key, int
     int16_t version = cluster_version(channel, api_key, version_max);
     if (version < 0)
         return STATUS_REFUSED;
-    int rc =
-        channel_ask_any(channel, api_key, version, in, &c->arena, out,
-                        setting_number(&c->settings, "request.timeout.ms", REQUEST_TIMEOUT_MS));
+    /* Kafka's tools repeat a request until their time is up. */
+    int64_t default_ms = MAX((int64_t)REQUEST_TIMEOUT_MS, c->wait_ms);
+    int rc = channel_ask_any(channel, api_key, version, in, &c->arena, out,
+                             setting_number(&c->settings, "request.timeout.ms", default_ms));
     bool unknown = (rc == -ECONNRESET || rc == -EPROTO) && c->rules.sasl == NULL;
     return rc == 0 ? STATUS_DONE
                    : say(STATUS_UNREACHED, "the broker at %s:%d did not answer %s: %s%s",
@@ -252,10 +257,23 @@ int cluster_metadata(struct cluster *c, const struct slice *names, int32_t count
     return status;
 }
 
+/* Such a topic is about to be created, for example because `create.topics` names it. */
+static int16_t error_of_coming(const struct metadata_response *m)
+{
+    FOR_EACH (topic, m->topics, m->topics_count)
+        if (topic->error_code == ERR_LEADER_NOT_AVAILABLE)
+            return topic->error_code;
+    return ERR_NONE;
+}
+
 int cluster_topics(struct cluster *c, const struct slice *names, int32_t count,
                    struct metadata_response *out)
 {
-    int status = cluster_metadata(c, names, count, out);
+    int64_t deadline_ms = clock_monotonic_ms() + REQUEST_TIMEOUT_MS;
+    int status;
+    do
+        status = cluster_metadata(c, names, count, out);
+    while (status == STATUS_DONE && cluster_again(error_of_coming(out), deadline_ms));
     for (int32_t i = 0; status == STATUS_DONE && i < out->topics_count; i++)
         if (out->topics[i].error_code != ERR_NONE)
             status = say_refused(out->topics[i].error_code, SLICE_NULL, "topic " SLICE_FMT,

@@ -29,7 +29,8 @@ struct cluster {
     struct channel *first;
     VEC(struct cluster_node) nodes;
     bool json;
-    int64_t wait_ms; /* how long cluster_start() waits for a broker that is not there yet */
+    int64_t wait_ms;   /* how long cluster_start() waits for a broker that is not there yet */
+    bool awaits_start; /* see struct login_rules */
 };
 
 /* Connects to the first of bootstrap.servers that answers. */

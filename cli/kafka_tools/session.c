@@ -34,6 +34,7 @@ int call_settings(struct call *t)
 
 int call_connect(struct call *t)
 {
+    t->cluster.awaits_start = true;
     return cluster_start(&t->cluster);
 }
 

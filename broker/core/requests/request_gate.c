@@ -63,14 +63,15 @@ static bool never_waits(const struct request *req) ON(NET)
            listener_is_controller(req->conn->listener);
 }
 
-/* Loading the logs can take minutes, and `doctor` has to be able to say so. */
+/* Loading the logs can take minutes, and `doctor` has to be able to say so. The commands that
+ * report on the cluster call themselves version 1, as all commands of earlier releases do. */
 static bool awaits_start(const struct request *req) ON(NET)
 {
     enum cluster_start start = atomic_load(&req->parts->self->cluster_start);
     if (start != CLUSTER_NOBODY_SERVES)
         return start == CLUSTER_GATHERS;
     return strcmp(req->conn->software_name, "millrace-cli") != 0 ||
-           handler_administers(req->handler);
+           strcmp(req->conn->software_version, "1") != 0 || handler_administers(req->handler);
 }
 
 static void start_look(struct request *req);
