@@ -25,6 +25,8 @@ from wall_clock import Clock
 sys.path.append(str(pathlib.Path(__file__).parents[2] / "power"))
 import disks  # noqa: E402
 
+pytestmark = pytest.mark.production  # the table is about the default timers, and real disks
+
 NOT_LEADER = 6
 PARTITIONS = range(3)  # node N leads partition N - 1 at first
 PATIENCE_S = 60
@@ -287,7 +289,9 @@ def await_no_lease(use):
     until(refused, PATIENCE_S, "the end of its lease")
 
 
-def test_c68_beside_two_stopped_nodes_all_committed_records_and_their_end_are_read(use):
+def test_c68_beside_two_stopped_nodes_all_committed_records_and_their_end_are_read(make_cluster):
+    """A node that stalls for longer than its lease stops telling the end, so the lease is long."""
+    use = Use(make_cluster(3, broker_session_timeout_ms=6000))
     use.cluster.stop(3)
     use.cluster.stop(2)
     await_no_lease(use)
