@@ -119,7 +119,7 @@ def test_a_copy_of_a_nodes_folders_and_the_node_delete_nothing(make_tier, tmp_pa
 
     def start_with(folder):
         shutil.rmtree(nodes.data(1))
-        folder.rename(nodes.data(1))
+        shutil.move(folder, nodes.data(1))
         nodes.start(1)
 
     nodes.stop(1)
