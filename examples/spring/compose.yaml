@@ -25,7 +25,8 @@ services:
     command:
       - |
         millrace topic create orders --partitions 6 --replicas 3 --if-not-exists
-        docker-user orders read,write --topic orders --group billing
+        docker-user orders write --topic orders
+        docker-user orders read --topic orders --group billing
     volumes: ["login:/login"]
 
 volumes:
