@@ -56,13 +56,16 @@ static int bootstrap_visit(struct doctor *d, struct visits *v)
 /* `best` is NULL if none has answered. */
 static void bootstrap_tell(struct doctor *d, const struct visits *v, const struct visit *best)
 {
+    static const char WAITS[] = "A node accepts no clients while it waits for its quorum. If it "
+                                "runs, it tells why: millrace cluster status FILE";
     FOR_EACH (it, v->all.items, v->all.count) {
         const struct visit *one = *it;
         if (one->broker >= 0)
             continue;
         if (one->rc < 0)
-            doctor_tell(d, FINDING_BAD, "bootstrap", NULL, "%s:%d does not answer: " SLICE_FMT,
-                        one->host, one->port, SLICE_ARG(buffer_slice(&one->why)));
+            doctor_tell(d, FINDING_BAD, "bootstrap", one->rc == -ETIMEDOUT ? WAITS : NULL,
+                        "%s:%d does not answer: " SLICE_FMT, one->host, one->port,
+                        SLICE_ARG(buffer_slice(&one->why)));
         else if (best != NULL && !is_of_cluster(one, best))
             doctor_tell(d, FINDING_BAD, "bootstrap", NULL,
                         "%s:%d belongs to another cluster than %s:%d", one->host, one->port,

@@ -14,6 +14,8 @@
 #include "coord/quorum/sql.h"
 
 #define CONNECT_MS 40000
+/* A node that is merely starting accepts clients by then, and has a better report to give. */
+#define STARTING_MS 5000
 
 /* --- connecting --- */
 
@@ -30,14 +32,18 @@ static const struct listener_address *listener_to_ask(const struct config *c)
     return &c->controller;
 }
 
-static int node_connect(struct operating *o)
+static const char *host_of(const struct listener_address *a)
+{
+    bool any = a->host[0] == '\0' || strcmp(a->host, "0.0.0.0") == 0 || strcmp(a->host, "::") == 0;
+    return any ? "127.0.0.1" : a->host;
+}
+
+static int listener_connect(struct operating *o, const struct listener_address *a)
 {
     static struct tls *tls; /* kept until the process ends */
     const struct config *config = o->arg;
-    const struct listener_address *a = listener_to_ask(config);
-    bool any = a->host[0] == '\0' || strcmp(a->host, "0.0.0.0") == 0 || strcmp(a->host, "::") == 0;
     bool optional = config_number(config, CONFIG_QUORUM_PLAINTEXT) != 0;
-    const char *host = any ? "127.0.0.1" : a->host;
+    const char *host = host_of(a);
     struct buffer why = {0};
     signal(SIGPIPE, SIG_IGN);
     if (a->security_protocol == SECURITY_SSL && tls == NULL &&
@@ -59,11 +65,32 @@ static int node_connect(struct operating *o)
     return rc < 0 ? STATUS_UNREACHED : STATUS_DONE;
 }
 
+static int node_connect(struct operating *o)
+{
+    return listener_connect(o, listener_to_ask(o->arg));
+}
+
+/* A node accepts no clients while it waits for its quorum, but its CONTROLLER listener answers. */
+static int status_connect(struct operating *o)
+{
+    const struct config *config = o->arg;
+    const struct listener_address *a = listener_to_ask(config);
+    if (a == &config->controller || config->controller.port == 0)
+        return node_connect(o);
+    signal(SIGPIPE, SIG_IGN);
+    struct buffer why = {0};
+    int rc = channel_open(&(struct login_rules){.connect_ms = STARTING_MS}, host_of(a), a->port,
+                          &o->cluster->first, &why);
+    buffer_deinit(&why);
+    return rc == 0 ? STATUS_DONE : listener_connect(o, rc == -ETIMEDOUT ? &config->controller : a);
+}
+
 /* --- commands that ask the node --- */
 
 static int on_status(struct operating *o, const struct args *a)
 {
     (void)a;
+    o->connect = status_connect;
     return operate_status(o);
 }
 

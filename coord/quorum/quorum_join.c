@@ -33,12 +33,14 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
+#include "proto/base/troubles.h"
 
 #define PROBE_MS      50   /* between two rounds of questions */
 #define WATCH_MS      500  /* between two checks whether there is a leader */
 #define LEADERLESS_MS 2000 /* ask the other nodes after this time without a leader */
 #define EXPLAIN_MS    2000 /* voters that start together need no explanation */
 #define COMPLAIN_MS   10000
+#define VOTERS_KEY    "controller.quorum.voters"
 
 static void timer_set(struct quorum *q, uint64_t ms);
 
@@ -326,6 +328,64 @@ static void join_cluster(struct quorum *q)
     q->join.phase = JOIN_ASKING;
 }
 
+/* Appends "1, 2 and 3". */
+static void ids_say(struct buffer *b, const int32_t *ids, int count)
+{
+    for (int i = 0; i < count; i++)
+        buffer_printf(b, "%s%d", i == 0 ? "" : i == count - 1 ? " and " : ", ", ids[i]);
+}
+
+static bool has_answered(const struct join *j, int32_t node_id)
+{
+    FOR_EACH (answer, j->answers.list.items, j->answers.list.count)
+        if (answer->node_id == node_id)
+            return true;
+    return false;
+}
+
+/* The voters in the log count, and those of the file do not. So a folder of three nodes waits under
+ * a file for one. Returns false if no voter is missing that the file leaves out. */
+static bool unnamed_voters_explain(const struct quorum *q, struct buffer *out)
+{
+    int32_t named[QUORUM_VOTERS_MAX], missing[QUORUM_VOTERS_MAX];
+    int named_count = 0, missing_count = 0;
+    bool unnamed = false;
+    FOR_EACH (id, q->status.voters, q->status.voters_count) {
+        bool in_file = places_in_file(q, *id) != NULL;
+        if (in_file)
+            named[named_count++] = *id;
+        if (*id == q->options.node_id || has_answered(&q->join, *id))
+            continue;
+        missing[missing_count++] = *id;
+        unnamed = unnamed || !in_file;
+    }
+    if (q->formed || !unnamed || named_count == 0 || 2 * missing_count < q->status.voters_count)
+        return false;
+    buffer_printf(out, "the folder has the voters ");
+    ids_say(out, q->status.voters, q->status.voters_count);
+    buffer_printf(out, ", and " VOTERS_KEY " only ");
+    ids_say(out, named, named_count);
+    buffer_printf(out, ". Node%s ", missing_count == 1 ? "" : "s");
+    ids_say(out, missing, missing_count);
+    buffer_printf(out,
+                  " %s missing. Start them, or use another folder for a new, empty cluster. If "
+                  "they are lost for good, see Most voters are lost in docs/recovery.md",
+                  missing_count == 1 ? "is" : "are");
+    return true;
+}
+
+static void leaderless_explain(struct quorum *q)
+{
+    struct buffer why = {0};
+    bool explained = unnamed_voters_explain(q, &why);
+    buffer_append(&why, "", 1);
+    if (explained)
+        troubles_note(q->options.troubles, TROUBLE_CLUSTER, -1, VOTERS_KEY, (const char *)why.data);
+    if (clock_monotonic_ms() - q->join.waiting_since_ms >= COMPLAIN_MS)
+        complain(q, "the voters have not elected a leader");
+    buffer_deinit(&why);
+}
+
 static void round_done(struct quorum *q)
 {
     struct join *j = &q->join;
@@ -348,9 +408,8 @@ static void round_done(struct quorum *q)
                         "leader lost its disk, stop the leader, and see Two clusters in "
                         "docs/recovery.md");
         }
-    } else if (j->phase == JOIN_IDLE && j->leader_address[0] == '\0' &&
-               clock_monotonic_ms() - j->waiting_since_ms >= COMPLAIN_MS) {
-        complain(q, "the voters have not elected a leader");
+    } else if (j->phase == JOIN_IDLE && j->leader_address[0] == '\0') {
+        leaderless_explain(q);
     }
     timer_set(q, j->phase == JOIN_IDLE ? WATCH_MS : PROBE_MS);
 }
@@ -391,6 +450,8 @@ struct question {
     struct quorum *q;
     const struct quorum_voter *voter; /* in the configuration; NULL: a member in the log */
     void (*done)(struct quorum *q, const struct transport_answer *answer);
+    int32_t member; /* the node id of that member */
+    char address[QUORUM_ADDRESS_SIZE];
 };
 
 static void note_missing(struct join *j, const struct quorum_voter *voter, const char *error)
@@ -429,7 +490,10 @@ static void answered(void *arg, const struct transport_answer *answer)
         return;
     if (answer == NULL && question.voter != NULL)
         note_missing(&q->join, question.voter, transport_ask_error(q->transport));
-    else if (question.voter != NULL && question.voter->node_id >= 0 &&
+    else if (answer == NULL && quorum_status_votes(&q->status, question.member))
+        note_missing(&q->join, &(struct quorum_voter){question.member, question.address},
+                     transport_ask_error(q->transport));
+    else if (answer != NULL && question.voter != NULL && question.voter->node_id >= 0 &&
              question.voter->node_id != answer->node_id)
         note_other(q, question.voter, answer->node_id);
     question.done(q, answer);
@@ -440,6 +504,7 @@ static void ask(struct quorum *q, const struct transport_hello *hello, const cha
 {
     struct question *kept = mem_alloc(sizeof(*kept));
     *kept = question;
+    snprintf(kept->address, sizeof(kept->address), "%s", address);
     q->join.asks++;
     transport_ask(q->transport, address, hello, answered, kept);
 }
@@ -452,7 +517,7 @@ static void ask_all(struct quorum *q, const struct transport_hello *hello,
     q->join.missing[0] = '\0';
     FOR_EACH (voter, q->options.voters, q->options.voters_count) {
         if (voter->node_id != q->options.node_id)
-            ask(q, hello, voter->address, (struct question){q, voter, done});
+            ask(q, hello, voter->address, (struct question){q, voter, done, -1, ""});
     }
     if (!q->raft_running)
         return;
@@ -462,7 +527,7 @@ static void ask_all(struct quorum *q, const struct transport_hello *hello,
         if (node_id == q->options.node_id || places_in_file(q, node_id) != NULL ||
             address[0] == '\0' || is_configured(q, address))
             continue;
-        ask(q, hello, address, (struct question){q, NULL, done});
+        ask(q, hello, address, (struct question){q, NULL, done, node_id, ""});
     }
 }
 
@@ -642,6 +707,7 @@ static void watch(struct quorum *q)
     if (leader_heard(q, now_ms) || q->marker.cluster_id[0] == '\0') {
         j->leaderless_since_ms = 0;
         j->waiting_since_ms = now_ms;
+        troubles_clear(q->options.troubles, TROUBLE_CLUSTER, -1, VOTERS_KEY);
     } else if (j->leaderless_since_ms == 0) {
         j->leaderless_since_ms = now_ms;
     } else if (now_ms - j->leaderless_since_ms >= LEADERLESS_MS) {

@@ -48,6 +48,22 @@ def test_empty_voters_explain_their_wait_and_join_the_one_with_data(make_cluster
     assert cluster.partition("orders", node=3)
 
 
+def test_a_folder_of_three_nodes_under_a_file_for_one_says_whom_it_awaits(cluster):
+    await_voters(cluster, {1, 2, 3})
+    for node in 3, 2, 1:
+        cluster.kill(node)
+    own = f"127.0.0.1:{cluster.port + 1000}"
+    cluster.start_only(1, env={"KAFKA_CONTROLLER_QUORUM_VOTERS": f"1@{own}"})
+    cause = "the folder has the voters 1, 2 and 3, and controller.quorum.voters only 1. Nodes 2 " \
+            "and 3 are missing. Start them"
+    await_line(cluster, 1, cause)
+    report = command(cluster, "status")
+    assert report.returncode == 1 and cause in report.stdout
+    await_line(cluster, 1, f'missing="2@127.0.0.1:{cluster.port + 1001} (connection refused), 3@')
+    cluster.up_again()
+    until(lambda: command(cluster, "status").returncode == 0, what="a status that is well")
+
+
 def test_setting_forbids_a_new_cluster_after_two_lost_disks(make_cluster):
     cluster = make_cluster(3, controller_quorum_form_wait_ms=-1)
     start_two_empty(cluster, 3)
