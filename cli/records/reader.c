@@ -255,6 +255,7 @@ static int part_take(struct reader *r, struct reader_part *part,
             SLICE_ARG(part->topic), part->partition, part->leader, (long long)part->position);
     }
     if (in->error_code != ERR_NONE && error_is_retriable(in->error_code)) {
+        part->leader = -1; /* a refusal comes at once, so the next look sets the pace */
         r->leaders_unknown = true;
         return STATUS_DONE;
     }

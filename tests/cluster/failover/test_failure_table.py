@@ -15,6 +15,7 @@ import pytest
 from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
 
 import manual
+import metrics
 from commands import BINARY, command
 from millrace_cluster import ROOT, SLOWER, until
 from raw import api, groups
@@ -30,6 +31,7 @@ pytestmark = pytest.mark.production  # the table is about the default timers, an
 NOT_LEADER = 6
 PARTITIONS = range(3)  # node N leads partition N - 1 at first
 PATIENCE_S = 60
+REQUESTS = "kafka_network_request_duration_seconds_count"
 NUMBERS = itertools.count()
 
 
@@ -328,6 +330,25 @@ def test_c68_a_leader_that_may_be_replaced_serves_records_but_tells_no_end(use):
                     api.list_offsets(conn, use.topic, -1).error,
                     api.list_offsets(conn, use.topic, 2**62).error,
                     api.offset_for_leader_epoch(conn, use.topic, 0).error] == [NOT_LEADER] * 5
+        waits_calmly_at_the_end(use)
     (line,), = manual.blocks("guarantees.md", "Reading without a quorum")
     done = millrace(use, *line.replace("orders", use.topic).split()[1:], "--count", "1")
     assert done.returncode == 0 and done.stdout, done.stderr
+
+
+def waits_calmly_at_the_end(use):
+    """Each Fetch is refused at once. `consume` must not keep the last broker busy with them."""
+    def counts():
+        found = metrics.scrape(use.cluster, 1)
+        return [metrics.value(found, REQUESTS, request=name) or 0
+                for name in ("Metadata", "Fetch")]
+
+    looks_before, fetches_before = counts()
+    with subprocess.Popen([BINARY, "consume", use.topic, "--partition", "0", "-b",
+                           use.cluster.address(1)], stdout=subprocess.DEVNULL) as consumer:
+        try:
+            until(lambda: counts()[1] >= fetches_before + 10, PATIENCE_S, "its Fetch requests")
+        finally:
+            consumer.kill()
+    looks, fetches = counts()
+    assert fetches - fetches_before <= looks - looks_before + 2
