@@ -93,12 +93,35 @@ int run_topic_list(struct cluster *c, const struct args *a)
 struct ends {
     struct place *first, *end;
     size_t count;
+    int reached; /* the exit status for a leader that could not be asked */
 };
+
+/* Without a quorum, partitions keep leaders that are down. That must not hide the others. */
+static void leader_try(struct cluster *c, int32_t leader, struct ends *e)
+{
+    struct channel *channel;
+    bool leads = false;
+    FOR_EACH (place, e->first, e->count)
+        leads = leads || place->leader == leader;
+    int status = leads ? cluster_connect(c, leader, &channel) : STATUS_DONE;
+    if (status == STATUS_DONE)
+        return;
+    e->reached = status;
+    FOR_EACH (place, e->first, e->count)
+        if (place->leader == leader) {
+            place->left_out = true;
+            place->error_code = ERR_BROKER_NOT_AVAILABLE;
+        }
+}
 
 static int ends_ask(struct cluster *c, const struct metadata_response *m, struct ends *out)
 {
     out->count = places_of(c, m, &out->first);
+    FOR_EACH (broker, m->brokers, m->brokers_count)
+        leader_try(c, broker->node_id, out);
     places_of(c, m, &out->end);
+    for (size_t i = 0; i < out->count; i++)
+        out->end[i] = out->first[i];
     places_ask_for(out->first, out->count, OFFSET_FIRST);
     places_ask_for(out->end, out->count, OFFSET_END);
     int status = offsets_ask(c, out->first, out->count, 0, 0);
@@ -174,7 +197,7 @@ static int describe_text(struct cluster *c, const struct metadata_topic_result *
 int run_topic_describe(struct cluster *c, const struct args *a)
 {
     struct metadata_response m;
-    struct ends e;
+    struct ends e = {.reached = STATUS_DONE};
     size_t at = 0;
     int status = cluster_topics(c, cluster_names(c, a->words.items, (int)a->words.count),
                                 (int32_t)a->words.count, &m);
@@ -189,5 +212,5 @@ int run_topic_describe(struct cluster *c, const struct args *a)
         if (!c->json && i + 1 < m.topics_count)
             putchar('\n');
     }
-    return status;
+    return status != STATUS_DONE ? status : e.reached;
 }

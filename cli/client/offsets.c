@@ -60,7 +60,8 @@ static int leaders_find(struct cluster *c, struct place *places, size_t count)
     int status = cluster_metadata(c, names, names_count, &m);
     if (status == STATUS_DONE)
         FOR_EACH (place, places, count)
-            place->error_code = leader_in(&m, place);
+            if (!place->left_out)
+                place->error_code = leader_in(&m, place);
     return status;
 }
 

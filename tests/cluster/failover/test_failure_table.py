@@ -4,6 +4,7 @@ A case causes its failure, yields, and repairs it. The cells of its row say what
 """
 import contextlib
 import itertools
+import json
 import os
 import pathlib
 import re
@@ -29,6 +30,7 @@ import disks  # noqa: E402
 pytestmark = pytest.mark.production  # the table is about the default timers, and real disks
 
 NOT_LEADER = 6
+UNREACHED = 3  # an exit status
 PARTITIONS = range(3)  # node N leads partition N - 1 at first
 PATIENCE_S = 60
 REQUESTS = "kafka_network_request_duration_seconds_count"
@@ -334,6 +336,18 @@ def test_c68_a_leader_that_may_be_replaced_serves_records_but_tells_no_end(use):
     (line,), = manual.blocks("guarantees.md", "Reading without a quorum")
     done = millrace(use, *line.replace("orders", use.topic).split()[1:], "--count", "1")
     assert done.returncode == 0 and done.stdout, done.stderr
+    describes_what_it_leads(use)
+
+
+def describes_what_it_leads(use):
+    done = millrace(use, "topic", "describe", use.topic, "--json")
+    assert done.stdout, done.stderr
+    partitions = json.loads(done.stdout)["partitions"]
+    assert [(p["first_offset"], p["end_offset"]) for p in partitions] == [
+        (0 if p["leader"] == 1 else None, None) for p in partitions]
+    down = {p["leader"] for p in partitions} - {1}
+    assert done.returncode == (UNREACHED if down else 0)
+    assert all(f"broker {node} ".encode() in done.stderr for node in down)
 
 
 def waits_calmly_at_the_end(use):
