@@ -5,6 +5,8 @@
 #include "proto/base/json.h"
 #include "proto/verdict.h"
 
+#define UNCHECKED "this is the last known state, and a broker that is listed as up may be dead"
+
 struct status_broker {
     int32_t id;
     struct slice address; /* null: it has replicas, but the cluster does not list it as up */
@@ -128,10 +130,10 @@ static int causes_ask(struct cluster *c, struct cluster_status_response *out)
     if (channel_version(c->first, API_CLUSTER_STATUS, 0) < 0)
         return STATUS_DONE;
     int status = cluster_ask(c, NULL, API_CLUSTER_STATUS, 0, &in, out);
-    if (c->first->behind_proxy)
-        return STATUS_DONE; /* it was said; the rest is what Kafka's requests tell */
+    if (c->first->behind_proxy) /* it was said; the rest is what Kafka's requests tell */
+        return say(STATUS_DONE, UNCHECKED);
     if (status == STATUS_DONE && out->error_code != ERR_NONE)
-        say(STATUS_DONE, "the problems of the nodes are not shown: %s",
+        say(STATUS_DONE, "the problems of the nodes are not shown: %s. So " UNCHECKED,
             error_name(out->error_code));
     return status;
 }

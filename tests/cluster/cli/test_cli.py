@@ -237,5 +237,6 @@ def test_behind_a_proxy_commands_name_it_and_tell_what_kafkas_requests_do(make_c
                 said = (done.stdout + done.stderr).decode()
                 assert done.returncode == status and told in done.stdout.decode(), said
                 assert "a proxy passes only Kafka's requests" in said and "password" not in said
+                assert ("may be dead" in said) == (words == "cluster status")
         finally:
             proxy.shutdown()
