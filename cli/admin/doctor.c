@@ -7,12 +7,14 @@
 
 #include "cli/commands.h"
 #include "cli/output/table.h"
+#include "coord/image/acl.h"
 #include "proto/base/clock.h"
 #include "proto/base/clock_vote.h"
 #include "proto/base/json.h"
 
 #define CLOCKS_MS    10000 /* the largest accepted difference between clocks */
 #define ANSWER_MS    30000
+#define DOUBT_MS     10000 /* for a verdict, whose roll call takes two seconds */
 #define NAMES_MAX    5
 #define DISK_PERCENT 10
 
@@ -95,6 +97,26 @@ void doctor_verdict_tell(struct doctor *d, const struct verdict *v)
     snprintf(hint, sizeof(hint), "%s.", v->advice);
     if (!verdict_is_current(v))
         tell(d, FINDING_BAD, &row, hint);
+}
+
+/* The right is looked up first, because the broker would log each refusal. */
+bool doctor_warn_of_doubt(struct cluster *c)
+{
+    struct describe_cluster_request who;
+    struct describe_cluster_response may;
+    struct cluster_status_request in = {.restart_of = -1, .brief = true, .calls_roll = true};
+    struct cluster_status_response out;
+    describe_cluster_request_init(&who);
+    who.include_cluster_authorized_operations = true;
+    if (channel_version(c->first, API_CLUSTER_STATUS, 0) < 0 ||
+        doctor_try(c, &c->first, API_DESCRIBE_CLUSTER, &who, &may, DOUBT_MS) < 0 ||
+        (may.cluster_authorized_operations & 1 << ACL_DESCRIBE) == 0 ||
+        doctor_try(c, &c->first, API_CLUSTER_STATUS, &in, &out, DOUBT_MS) < 0 || out.node_id < 0)
+        return false;
+    struct verdict verdict = verdict_of_status(&out);
+    if (!verdict_is_current(&verdict))
+        say(STATUS_DONE, "%s. %s", verdict.text, verdict.advice);
+    return !verdict_is_current(&verdict);
 }
 
 void doctor_names_add(struct doctor_names *n, struct slice name)

@@ -26,6 +26,9 @@ struct verdict doctor_verdict(const struct cluster_status_response *status,
 struct cause_row doctor_verdict_row(const struct verdict *v);
 /* Prints a bad finding, unless the verdict is current. */
 void doctor_verdict_tell(struct doctor *d, const struct verdict *v);
+/* For other commands that judge by the metadata. Returns true, after a warning, if the broker's
+ * verdict is not current. A broker that cannot be asked for one raises no doubt. */
+bool doctor_warn_of_doubt(struct cluster *c);
 
 /* Prints a cause as a bad finding. */
 void doctor_cause(struct doctor *d, const struct cause_row *row);

@@ -1,5 +1,6 @@
 /* Shows topics. */
 #include "cli/admin/chosen.h"
+#include "cli/admin/doctor.h"
 #include "cli/client/offsets.h"
 #include "cli/commands.h"
 #include "cli/output/table.h"
@@ -40,7 +41,7 @@ static void list_json(const struct metadata_topic_result *topic)
     json_end(&b);
 }
 
-static void list_row(struct table *t, const struct metadata_topic_result *topic)
+static void list_row(struct table *t, const struct metadata_topic_result *topic, bool in_doubt)
 {
     struct health h = health_of(topic);
     table_add_text(t, topic->name);
@@ -48,6 +49,8 @@ static void list_row(struct table *t, const struct metadata_topic_result *topic)
     table_add_number(t, replicas_of(topic));
     if (h.offline > 0)
         table_add(t, "%d without a leader", h.offline);
+    else if (in_doubt)
+        table_add(t, "unknown");
     else if (h.behind > 0)
         table_add(t, "%d with replicas behind", h.behind);
     else
@@ -65,6 +68,7 @@ int run_topic_list(struct cluster *c, const struct args *a)
     if (status != STATUS_DONE)
         return status;
     topics_sort(&m);
+    bool in_doubt = !c->json && arg(a, "names") == NULL && doctor_warn_of_doubt(c);
     FOR_EACH (topic, m.topics, m.topics_count) {
         if ((topic->is_internal && arg(a, "internal") == NULL) ||
             memmem(topic->name.data, topic->name.size, text, strlen(text)) == NULL)
@@ -74,7 +78,7 @@ int run_topic_list(struct cluster *c, const struct args *a)
         else if (c->json)
             list_json(topic);
         else
-            list_row(&t, topic);
+            list_row(&t, topic, in_doubt);
     }
     if (arg(a, "names") != NULL)
         return STATUS_DONE;

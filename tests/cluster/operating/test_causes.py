@@ -126,6 +126,8 @@ def test_a_lost_majority_is_named_first_and_nothing_is_promised(cluster, leads, 
             assert done.returncode == 1 and lost in done.stdout.splitlines()[0], done.stdout
             assert not re.search(rf"are in sync|: in sync|0 offline|\b({first}|{second}) +(is )?up",
                                  done.stdout), done.stdout
+        listed = run(address, "topic", "list")
+        assert lost in listed.stderr and re.search(r"orders +3 +3 +unknown", listed.stdout), listed
     check()  # The node may still have its lease, and may still lead the quorum.
     until(lambda: "majority" in probe(cluster, left, "readyz")[1])
     assert [probe(cluster, left, path)[0] for path in ("readyz", "livez")] == [503, 200]
