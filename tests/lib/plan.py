@@ -26,11 +26,9 @@ MAIN = ("unit_.*", "sim(_[a-z]+)?_seeds", "sim_files", "sim.*_(found|known_to_fa
 # ctest's options that ask for certain tests.
 ASKING = re.compile(r"-[RL](?!E$)|--(tests-regex|label-regex|rerun-failed)")
 COMPUTING = {"unit", "sim"}  # labels of tests that are one program of the build
-ONLY_NODES = {"cluster", "chaos"}  # labels of tests that need nothing of the build but the program
+ONLY_NODES = {"cluster", "chaos", "docker"}  # labels of tests that need only the program
 TARGETS = {"gcc": "all unit_tests", "asan": "unit_tests sim millrace",
            "tsan": "unit_tests millrace", "clang": "millrace fuzz_targets"}
-# A processor has six places. Two tests share it, or three with calm nodes, which mostly wait.
-PLACES, CALM_PLACES = 3, 2
 TIMES = pathlib.Path(__file__).resolve().parents[1] / "times.txt"
 
 
@@ -54,13 +52,6 @@ def expected_s(tests):
     return found
 
 
-def places(test):
-    """PROCESSORS of a test says for how many usual tests it counts."""
-    files = list(TIMES.parent.glob(f"cluster/*/{test.name.replace('cluster_', 'test_', 1)}.py"))
-    is_calm = files and "production" not in files[0].read_text()
-    return CALM_PLACES if is_calm else PLACES * test.properties.get("PROCESSORS", 1)
-
-
 def building(build, chosen):
     """The tests that finish the builds, one at a time, and the lines that make others wait."""
     waiting = [test for test in chosen if test.build != "gcc" or not ONLY_NODES & {*test.labels}]
@@ -68,7 +59,7 @@ def building(build, chosen):
         if any(test.build == name for test in waiting):
             yield adding(Test(f"build_{name}", ["ninja", "-C", build / name, *targets.split()], [],
                               {"FIXTURES_SETUP": name, "RESOURCE_LOCK": "compiler", "TIMEOUT": 3600,
-                               "PROCESSORS": PLACES, "COST": 100000 - order}))
+                               "COST": 100000 - order}))
     yield from (setting(test.name, {"FIXTURES_REQUIRED": test.build}) for test in waiting)
 
 
@@ -105,8 +96,8 @@ def main():
                     *(setting(name, {"COST": cost}) for name, cost in expected_s(tests).items())])
     file.write_text(text)
     chosen = choose(build, scope, arguments, tests)
-    file.write_text("".join([text, *building(build, chosen), *(
-        setting(test.name, {"LABELS": "chosen", "PROCESSORS": places(test)}) for test in chosen)]))
+    file.write_text("".join([text, *building(build, chosen),
+                             *(setting(test.name, {"LABELS": "chosen"}) for test in chosen)]))
     print(*needs(chosen))
 
 
