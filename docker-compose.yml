@@ -20,11 +20,14 @@
 
 x-image: &image
   image: ${MILLRACE_IMAGE:-millrace}
-  pull_policy: never # broker-1 builds the image, or `secrets` pulls it
+  extends:
+    file: &choices # deploy/compose-registry.yml; deploy/compose-1.29/README.md explains the detour
+      deploy/x${MILLRACE_UNSET:-${MILLRACE_UNSET:+/../compose-1.29/x}}/../compose-registry.yml
+    service: image
 
 x-broker: &broker
   <<: *image
-  extends: {file: deploy/compose-registry.yml, service: "registry-${MILLRACE_REGISTRY:-off}"}
+  extends: {file: *choices, service: "registry-${MILLRACE_REGISTRY:-off}"}
   depends_on:
     secrets: {condition: service_completed_successfully}
   networks: [millrace, default] # the second is for a project that includes this file
@@ -51,8 +54,8 @@ x-added: &added
 services:
   broker-1:
     <<: *broker
-    extends: {file: deploy/compose-registry.yml, service: "registry-${MILLRACE_REGISTRY:-off}-1"}
-    build: {context: ., dockerfile: deploy/Dockerfile} # two builds of one tag can collide
+    extends: {file: *choices, service: "registry-${MILLRACE_REGISTRY:-off}-1"}
+    build: &build {context: ., dockerfile: deploy/Dockerfile} # two builds of one tag can collide
     hostname: broker-1
     environment:
       <<: *environment
@@ -66,7 +69,7 @@ services:
 
   broker-2:
     <<: *broker
-    extends: {file: deploy/compose-registry.yml, service: "registry-${MILLRACE_REGISTRY:-off}-2"}
+    extends: {file: *choices, service: "registry-${MILLRACE_REGISTRY:-off}-2"}
     hostname: broker-2
     environment:
       <<: *environment
@@ -80,7 +83,7 @@ services:
 
   broker-3:
     <<: *broker
-    extends: {file: deploy/compose-registry.yml, service: "registry-${MILLRACE_REGISTRY:-off}-3"}
+    extends: {file: *choices, service: "registry-${MILLRACE_REGISTRY:-off}-3"}
     hostname: broker-3
     environment:
       <<: *environment
@@ -94,6 +97,7 @@ services:
 
   cli:
     <<: *image
+    build: *build # it is run alone
     profiles: [cli]
     entrypoint: [millrace]
     environment:
@@ -107,10 +111,7 @@ services:
   # Runs deploy/docker-setup before the brokers, and ends. It stores the choices, writes each
   # broker's certificate and settings, and restarts the brokers whose settings have changed.
   secrets:
-    image: ${MILLRACE_IMAGE:-millrace}
-    extends: # deploy/compose-image.yml; deploy/compose-1.29/README.md explains the detour
-      file: deploy/x${MILLRACE_UNSET:-${MILLRACE_UNSET:+/../compose-1.29/x}}/../compose-image.yml
-      service: image
+    <<: *image
     entrypoint: [docker-setup]
     user: root
     network_mode: none

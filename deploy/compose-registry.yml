@@ -1,12 +1,17 @@
-# What MILLRACE_REGISTRY=on or off adds to the brokers of docker-compose.yml. Compose has no other
-# way to publish a port only on request.
+# What MILLRACE_IMAGE and MILLRACE_REGISTRY add to the services of docker-compose.yml. Compose has
+# no other way to set a key or publish a port only on request, and a service extends only one other.
 services:
-  registry-off: &nothing {environment: {}}
-  registry-off-1: *nothing
-  registry-off-2: *nothing
-  registry-off-3: *nothing
+  image: &image {extends: {service: "image${MILLRACE_IMAGE:+-named}-policy"}}
+  image-policy: {pull_policy: never} # the default image is in no registry
+  image-named-policy: {environment: {}} # with `missing`, `docker compose pull` would skip it
+
+  registry-off: *image
+  registry-off-1: *image
+  registry-off-2: *image
+  registry-off-3: *image
 
   registry-on: &serving
+    <<: *image
     environment: {MILLRACE_REGISTRY: "on"}
   registry-on-1:
     <<: *serving

@@ -87,12 +87,15 @@ class Compose(unittest.TestCase):
         found = services(self.command, folder)
         builders = {name for name, service in found.items() if "build" in service}
         if subprocess.check_output([*self.command, "version", "--short"]).startswith(b"1."):
-            self.assertEqual(builders, {"secrets", "broker-1"})  # in turn, and `secrets` first
+            self.assertEqual(builders, set(found))  # in turn
             return
-        self.assertEqual(builders, {"broker-1"})
+        self.assertEqual(builders, {"broker-1", "cli"})
+        self.assertEqual(found["cli"]["profiles"], ["cli"])  # so `up` leaves it out
         self.assertEqual({service["pull_policy"] for service in found.values()}, {"never"})
-        named = services(self.command, folder, MILLRACE_IMAGE="other:1")
-        self.assertEqual(named["secrets"]["pull_policy"], "missing")
+        # With `never`, broker-1 would build under that name. With `missing`, `pull` does nothing.
+        for registry in "off", "on":
+            named = services(self.command, folder, MILLRACE_IMAGE="a:1", MILLRACE_REGISTRY=registry)
+            self.assertEqual({service.get("pull_policy") for service in named.values()}, {None})
 
     def test_each_port_can_be_changed_and_is_remembered(self):
         volumes = self.new_volumes()
