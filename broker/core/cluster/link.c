@@ -146,6 +146,7 @@ static void hello_after(struct link *l, int64_t delay_ms)
 
 static void hello_accepted(struct link *l, const struct broker_hello_response *r)
 {
+    thread_assert(&NET);
     struct self *self = l->parts.self;
     self_hear_time(self, (struct clock_vote){r->clocks, r->wall_ms});
     atomic_store(&self->broker_epoch, r->broker_epoch);
