@@ -125,6 +125,29 @@ int offsets_ask(struct cluster *c, struct place *places, size_t count, int8_t is
     return STATUS_DONE;
 }
 
+/* A reader that begins at the start needs no end. But a new leader would tell it an end below
+ * acknowledged records, so this waits until the leaders know their ends. A broker without a quorum
+ * may never know; it says that it is not the leader, and `first` stands in for its end. */
+static int ends_await(struct cluster *c, struct place *end, const struct place *first, size_t count,
+                      int8_t isolation)
+{
+    int64_t deadline_ms = clock_monotonic_ms() + SETTLE_MS;
+    int16_t passing;
+    int status;
+    do {
+        status = offsets_ask(c, end, count, isolation, 0);
+        passing = ERR_NONE;
+        for (size_t i = 0; i < count; i++) {
+            if (end[i].error_code == ERR_NOT_LEADER_OR_FOLLOWER || first[i].error_code != ERR_NONE)
+                end[i] = first[i];
+            else if (error_is_retriable(end[i].error_code))
+                passing = end[i].error_code;
+        }
+        places_ask_for(end, count, OFFSET_END);
+    } while (status == STATUS_DONE && passing != ERR_NONE && cluster_again(passing, deadline_ms));
+    return status;
+}
+
 int offsets_resolve(struct cluster *c, struct place *places, size_t count, struct position position,
                     int8_t isolation)
 {
@@ -135,8 +158,8 @@ int offsets_resolve(struct cluster *c, struct place *places, size_t count, struc
     places_ask_for(first, count, OFFSET_FIRST);
     places_ask_for(end, count, OFFSET_END);
     int status = offsets_ask(c, first, count, isolation, SETTLE_MS);
-    if (position.kind == POSITION_BEGINNING) /* a broker without a quorum may not know the end */
-        end = first;
+    if (status == STATUS_DONE && position.kind == POSITION_BEGINNING)
+        status = ends_await(c, end, first, count, isolation);
     else if (status == STATUS_DONE)
         status = offsets_ask(c, end, count, isolation, SETTLE_MS);
     if (status == STATUS_DONE && position.kind == POSITION_TIME) {

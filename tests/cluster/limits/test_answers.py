@@ -1,10 +1,13 @@
 """Responses have a size limit, whatever is requested: a client cannot crash a node that way."""
 import concurrent.futures
 import struct
+import subprocess
 
 import pytest
 
+import metrics
 from calm import PAUSED_STAY
+from commands import BINARY
 from messages import ask
 from millrace_cluster import until
 from raw import api, wire
@@ -40,6 +43,11 @@ def log_size(cluster, node, topic):
                for p in t["partitions"])
 
 
+def questions(cluster, node):
+    return metrics.value(metrics.scrape(cluster, node),
+                         "kafka_network_request_duration_seconds_count", request="ListOffsets")
+
+
 def test_leader_that_does_not_know_its_end_yet_tells_old_clients_to_ask_again(make_cluster):
     """One of three replicas is paused, and the leader dies before the last record has reached all
     of them."""
@@ -61,7 +69,12 @@ def test_leader_that_does_not_know_its_end_yet_tells_old_clients_to_ask_again(ma
 
         assert latest(4) == LEADER_NOT_AVAILABLE
         assert latest(5) == OFFSET_NOT_AVAILABLE
-        cluster.resume(4)
+        before = questions(cluster, 2)
+        with subprocess.Popen([BINARY, "consume", "t", "--exit", "-b", cluster.address(2)],
+                              stdout=subprocess.PIPE) as reader:  # it must not end too early
+            until(lambda: reader.poll() is not None or questions(cluster, 2) >= before + 3)
+            cluster.resume(4)
+            assert reader.communicate(timeout=60)[0] == b"x\n"
         until(lambda: latest(4) == 0, what="an answer")
 
 
