@@ -195,6 +195,8 @@ def damage(fixture):
         os.pwrite(file.fileno(), bytes(4096), 300_000)
     until(lambda: f"damaged segment={segment.parent}" in use.cluster.log(1), PATIENCE_S,
           "the finding")
+    use.cluster.await_leader(use.topic, other_than=1, timeout_s=PATIENCE_S)  # as the row says
+    use.cluster.settle()
     yield use
 
 
