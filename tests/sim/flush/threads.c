@@ -13,7 +13,7 @@
 #include "proto/base/vec.h"
 
 #define STACK_BYTES   (512 << 10)
-#define LOCALS_BYTES  4096
+#define LOCALS_BYTES  8192
 #define NEVER         INT64_MAX
 #define SWITCH_ONE_IN 8 /* locks */
 #define START_US      INT64_C(1000000000)
