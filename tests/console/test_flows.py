@@ -1,5 +1,4 @@
 """An operator's work from beginning to end. Kafka clients check what the console did."""
-import pytest
 
 from browser import console_url
 from kafka_side import commit, committed, read, write
@@ -172,9 +171,8 @@ def test_the_map_follows_a_failover_and_a_move(tab, make_cluster):
     expect(square(tab, "pair-0", leader, "leader")).to_be_visible()
 
 
-@pytest.mark.production
 def test_the_map_follows_growth_and_a_drain(tab, make_cluster):
-    cluster = make_cluster(1)
+    cluster = make_cluster(1, auto_balance="true")
     cluster.create_topic("spread", 4, replicas=1)
     tab.url = console_url(cluster)
     tab.open("map")
