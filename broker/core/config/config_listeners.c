@@ -187,6 +187,15 @@ static int controller_choose(struct config *c)
     return protocol_check(c, &c->controller);
 }
 
+static bool is_address_taken(const struct config *c, const struct listener_address *wanted)
+{
+    FOR_EACH (l, c->listeners, c->listeners_count)
+        if (l != wanted && l->port == wanted->port && l->port != 0 &&
+            strcmp(l->host, wanted->host) == 0)
+            return true;
+    return false;
+}
+
 static int listeners_check(struct config *c)
 {
     struct listener_address all[LISTENERS_MAX];
@@ -208,6 +217,9 @@ static int listeners_check(struct config *c)
         c->listeners_count = 0; /* the default has one for clients */
     if (count >= 0 && c->listeners_count == 0 && c->is_broker)
         return config_refuse(c, CONFIG_LISTENERS, "at least one for clients");
+    FOR_EACH (l, c->listeners, c->listeners_count)
+        if (is_address_taken(c, l) || is_address_taken(c, &c->controller))
+            return config_refuse(c, CONFIG_LISTENERS, "another port for each listener");
     if (count >= 0 && c->controller.name[0] == '\0')
         return controller_choose(c);
     return count < 0 ? count : 0;

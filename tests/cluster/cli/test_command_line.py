@@ -228,6 +228,7 @@ STORE = {"remote.log.storage.system.enable": "true"}
 MISTAKES = [
     *({key: value} for key, (value, _) in WRONG.items()),
     {"node.id": None}, {"controller.quorum.voters": None}, {"listeners": "PLAINTEXT://127.0.0.1:0"},
+    {"listeners": "PLAINTEXT://127.0.0.1:9,CONTROLLER://127.0.0.1:9"},
     {"replica.selector.class": "Mine"}, {"super.users": "admin"}, {"create.users": "nonsense"},
     {"ssl.principal.mapping.rules": "nonsense"}, {"listener.security.protocol.map": TLS},
     {"listener.security.protocol.map": TLS, "ssl.keystore.location": "/dev/null"},
