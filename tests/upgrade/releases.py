@@ -7,8 +7,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 RELEASES = (HERE / "before").read_text().split()  # the newest first
 # The second release brought the client's commands and backups, the third the journal and tiers.
 FIRST, SECOND, THIRD = RELEASES[:-4:-1]
-UPGRADING = " ".join((HERE.parents[1] / "docs/operations.md").read_text()
-                     .split("\n## Upgrading")[1].split("\n## ")[0].split())
+UPGRADING = " ".join((HERE.parents[1] / "docs/upgrading.md").read_text().split())
 
 
 def since(release):

@@ -1,5 +1,5 @@
 """Command lines run with each release, against its own server and against today's. What worked goes
-on working with today's program, unless "Upgrading" in the manual names the change."""
+on working with today's program, unless docs/upgrading.md names the change."""
 import collections
 import itertools
 import os
@@ -63,7 +63,7 @@ WARNED = {
 
 DELETE = ("m topic create $T.log $T-log >/dev/null; k topics --delete --topic $T.log >/dev/null; "
           "k topics --list | grep ^$T")
-# These differ from some release, and "Upgrading" has these words.
+# These differ from some release, and docs/upgrading.md has these words.
 CHANGED = {
     DELETE: "`app-log`",
     RESET + " --to-offset -1 >/dev/null; m consume $T -g $T -e": "`--to-offset -1`",

@@ -1,5 +1,5 @@
 """People alert on log lines and metrics, and set loggers by name. Those of the last release stay,
-unless "Upgrading" in the manual names them."""
+unless docs/upgrading.md names them."""
 import io
 import json
 import pathlib
