@@ -1,0 +1,181 @@
+"""The promises of docs/guarantees.md and docs/queues.md, as pure functions of a history."""
+from collections import Counter
+from collections.abc import Iterator
+
+from .findings import Finding
+from .history import (NO_OFFSET, Commit, Group, Partition, Queue, Record, Transaction, Write,
+                      copy_key)
+
+Findings = Iterator[Finding]
+
+
+def of_partition(p: Partition, log: list[Record], promised: list[Record]) -> Findings:
+    for record in log + [record for read in p.reads for record in read.records]:
+        if record.content not in p.sent:
+            yield Finding("phantom", f"{p} has {record}, which nobody sent")
+    for before, record in zip(log, log[1:]):
+        if record.offset <= before.offset:
+            yield Finding("order", f"{p} has {record} after {before}")
+    for content, count in Counter(r.content for r in log if r.value is not None).items():
+        if count > 1:
+            yield Finding("duplicate", f"{p} has {content} {count} times")
+    for end in p.ends:
+        if end.offset < end.known_offset:
+            yield Finding("end-went-back", f"broker {end.broker} said that {p} ends at "
+                          f"{end.offset}, after {end.known_offset} was known")
+    if p.is_compacted:
+        yield from _newest_kept(p, log, promised)
+    else:
+        yield from _all_kept(p, log, promised)
+        yield from _reads_stay(p, log)
+    if not p.is_compacted and not p.is_transactional:
+        yield from _in_sending_order(p, log, promised)
+
+
+def _all_kept(p: Partition, log: list[Record], promised: list[Record]) -> Findings:
+    offsets = {record.content: record.offset for record in reversed(log)}
+    for record in promised:
+        offset = offsets.get(record.content)
+        if offset is None:
+            yield Finding("lost", f"{p} lacks {record}, which was acknowledged with acks=all")
+        elif record.offset not in (offset, NO_OFFSET):
+            yield Finding("moved", f"{p} acknowledged {record}, and has it at {offset}")
+    for _, record in p.unpromised:
+        if (offset := offsets.get(record.content, record.offset)) != record.offset:
+            yield Finding("moved", f"{p} acknowledged {record}, and has it at {offset}")
+
+
+def _reads_stay(p: Partition, log: list[Record]) -> Findings:
+    """Consumers get only committed records, so each read equals that range of the final log."""
+    at = {record.offset: record for record in log}
+    for read in p.reads:
+        final = [at[offset] for offset in range(read.offset, read.end_offset) if offset in at]
+        if read.records != final:
+            yield Finding("read-changed", f"a consumer of {p} got {read.records[:4]} from offset "
+                          f"{read.offset} to {read.end_offset}, and the log has {final[:4]}")
+
+
+def _in_sending_order(p: Partition, log: list[Record], promised: list[Record]) -> Findings:
+    """A key belongs to one producer. A request without an answer may be stored after later ones."""
+    answered = {record.content for record in promised + [record for _, record in p.unpromised]}
+    last: dict[str, Record] = {}
+    for record in log:
+        if record.content in answered:
+            before = last.get(record.key, record)
+            if p.sent[before.content] > p.sent[record.content]:
+                yield Finding("order", f"{p} has {record} after {before}, which was sent later")
+            last[record.key] = record
+
+
+def _newest_kept(p: Partition, log: list[Record], promised: list[Record]) -> Findings:
+    """A key has one producer, and `promised` is in its order."""
+    at = {record.offset: record for record in promised}
+    for record in log + [record for read in p.reads for record in read.records]:
+        if at.get(record.offset, record) != record:
+            yield Finding("moved", f"{p} acknowledged {at[record.offset]}, and gave {record}")
+    final = {record.key: record for record in log}
+    for key, newest in {record.key: record for record in promised}.items():
+        found = final.get(key)
+        if newest.value is None and found is not None and found.value is not None:
+            yield Finding("undeleted", f"{p} has {found}, though {newest} deleted that key")
+        elif newest.value is not None and (found is None or found.value != newest.value):
+            yield Finding("lost", f"{p} has {found} as the newest of its key, and not {newest}")
+
+
+def lost_with_acks1(p: Partition, log: list[Record]) -> list[Write]:
+    there = {record.content for record in log}
+    return [write for write, record in p.unpromised if record.content not in there]
+
+
+def committed_records(transactions: list[Transaction], p: Partition,
+                      visible: set[str | None]) -> list[Record]:
+    """Returns what `p` must have. `visible` has the names of the transactions of which a consumer
+    saw any record. A commit without an answer counts if so, because it is all or nothing."""
+    return [record for t in transactions
+            if t.outcome == "done" or t.outcome == "unknown" and t.name in visible
+            for partition, record in t.acknowledged if partition is p]
+
+
+def of_transactions(transactions: list[Transaction], visible: set[str | None]) -> Findings:
+    for t in transactions:
+        if t.outcome == "refused" and t.name in visible:
+            yield Finding("aborted-read", f"a consumer got records of {t.name}, which was aborted")
+        if t.was_replaced and (t.outcome == "done" or t.name in visible):
+            yield Finding("zombie", f"{t.name} was committed by a producer that was replaced")
+
+
+def copied_once(jobs: list[list[Record]], copies: list[Record], is_complete: bool) -> Findings:
+    counts = Counter(record.key for record in copies)
+    for partition, log in enumerate(jobs):
+        for record in log:
+            count = counts[copy_key(partition, record.offset)]
+            if count > 1 or count == 0 and is_complete:
+                yield Finding("exactly-once", f"job {partition}/{record.offset} was copied "
+                              f"{count} times")
+
+
+def of_group(group: Group) -> Findings:
+    yield from _one_owner(group)
+    floors = _floors(group.commits)
+    commits = {(commit.name, commit.partition): commit for commit in group.commits}
+    for lookup in group.lookups:
+        where = f"group {group.name} had offset {lookup.offset} in partition {lookup.partition}"
+        floor = max((offset for commit, offset in floors if commit.partition == lookup.partition
+                     and commit.ended_at < lookup.asked_at), default=NO_OFFSET)
+        if lookup.offset < floor:
+            yield Finding("offset-went-back", f"{where} at {lookup.asked_at:.3f}, "
+                          f"after a commit of {floor} was acknowledged")
+        commit = commits.get((lookup.commit_name, lookup.partition))
+        if lookup.offset != NO_OFFSET and (
+                commit is None or commit.offset != lookup.offset or commit.outcome == "refused"):
+            yield Finding("offset-phantom", f"{where}, and its commit was {commit}")
+
+
+def _floors(commits: list[Commit]) -> list[tuple[Commit, int]]:
+    """Returns each acknowledged commit, and the lowest offset that the group may have after it.
+    docs/differences.md allows a late commit to replace the member's first newer one."""
+    floors = []
+    unanswered: dict[tuple[str, int], int] = {}
+    for commit in commits:
+        if commit.outcome == "unknown":
+            unanswered.setdefault((commit.member, commit.partition), commit.offset)
+        elif commit.outcome == "done":
+            late = unanswered.pop((commit.member, commit.partition), commit.offset)
+            floors.append((commit, min(late, commit.offset)))
+    return floors
+
+
+def _one_owner(group: Group) -> Findings:
+    owners: dict[tuple[int, int], str] = {}
+    for grant in group.grants:
+        other = owners.setdefault((grant.partition, grant.epoch), grant.member)
+        if other != grant.member:
+            yield Finding("two-owners", f"group {group.name} gave {other} the same as {grant}")
+    for commit in group.commits:
+        for grant in group.grants if commit.outcome == "done" else []:
+            if (grant.partition == commit.partition and grant.member != commit.member
+                    and grant.epoch >= commit.epoch and grant.at < commit.sent_at):
+                yield Finding("zombie", f"group {group.name} accepted {commit} after {grant}")
+
+
+def finished_for_good(queue: Queue) -> Findings:
+    finished_at: dict[tuple[int, int], float] = {}
+    for verdict in queue.verdicts:
+        if verdict.outcome == "done":
+            finished_at.setdefault((verdict.partition, verdict.offset), verdict.ended_at)
+    for partition, offset, asked_at in queue.deliveries:
+        if (at := finished_at.get((partition, offset), asked_at)) < asked_at:
+            yield Finding("redelivered", f"job {partition}/{offset} was finished at {at:.3f}, and "
+                          f"delivered to a request of {asked_at:.3f}")
+
+
+def none_dropped(queue: Queue, jobs: list[list[Record]], letters: list[Record]) -> Findings:
+    """For a queue that is empty. An accept without an answer may count."""
+    dead = {letter.content for letter in letters}
+    accepted = {(verdict.partition, verdict.offset) for verdict in queue.verdicts
+                if verdict.is_accept and verdict.outcome != "refused"}
+    for partition, log in enumerate(jobs):
+        for record in log:
+            if (partition, record.offset) not in accepted and record.content not in dead:
+                yield Finding("dropped", f"job {partition}/{record.offset} was not accepted, and "
+                              "has no dead letter")

@@ -1,0 +1,147 @@
+"""What the clients did and saw. They only add to it, and checks.py judges it at the end.
+
+All times are seconds of the monotonic clock.
+"""
+from dataclasses import dataclass, field
+from typing import Literal, NamedTuple
+
+Content = tuple[str, str | None]  # a key, and a value or a tombstone
+Outcome = Literal["done", "refused", "unknown"]
+NO_OFFSET = -1  # DUPLICATE_SEQUENCE_NUMBER acknowledges a batch without telling its offset
+
+
+class Record(NamedTuple):
+    offset: int
+    key: str
+    value: str | None
+
+    @property
+    def content(self) -> Content:
+        return self.key, self.value
+
+
+class Write(NamedTuple):
+    """One acknowledged batch."""
+    topic: str
+    partition: int
+    acks: int  # 1, or -1 for all
+    broker: int
+    sent_at: float
+    acked_at: float
+    offset: int
+
+
+class Read(NamedTuple):
+    """The records that a consumer got for a range of offsets."""
+    offset: int
+    end_offset: int
+    records: list[Record]
+
+
+class End(NamedTuple):
+    """A broker's answer to the question for the latest offset."""
+    broker: int
+    offset: int
+    known_offset: int  # Partition.committed_end when the question was sent
+
+
+@dataclass(eq=False)
+class Partition:
+    topic: str
+    index: int
+    is_compacted: bool = False
+    is_transactional: bool = False  # it is read with read_committed
+    sent: dict[Content, int] = field(default_factory=dict)  # to the position in the sending order
+    promised: list[Record] = field(default_factory=list)  # acknowledged with acks=all
+    unpromised: list[tuple[Write, Record]] = field(default_factory=list)  # with acks=1
+    reads: list[Read] = field(default_factory=list)
+    ends: list[End] = field(default_factory=list)
+    committed_end: int = 0  # the highest offset that a client knows to be committed, plus one
+    log: list[Record] | None = None  # what was read back at the end
+
+    def __str__(self) -> str:
+        return f"{self.topic}-{self.index}"
+
+    def note_sent(self, contents: list[Content]) -> None:
+        for content in contents:
+            self.sent.setdefault(content, len(self.sent))
+
+    def note_committed(self, end_offset: int) -> None:
+        self.committed_end = max(self.committed_end, end_offset)
+
+
+@dataclass(eq=False)
+class Transaction:
+    """Its name is the value of all its records. It is refused until its commit is sent."""
+    name: str
+    outcome: Outcome = "refused"
+    was_replaced: bool = False  # another producer had its id before it sent the commit
+    acknowledged: list[tuple[Partition, Record]] = field(default_factory=list)
+
+
+class Grant(NamedTuple):
+    """A member was told that it has a partition, in a generation or member epoch."""
+    member: str
+    epoch: int
+    partition: int
+    at: float
+
+
+class Commit(NamedTuple):
+    name: str  # stored as the offset's metadata
+    member: str
+    epoch: int
+    partition: int
+    offset: int
+    sent_at: float
+    ended_at: float
+    outcome: Outcome
+
+
+class Lookup(NamedTuple):
+    """The answer to an OffsetFetch."""
+    partition: int
+    offset: int
+    commit_name: str
+    asked_at: float
+
+
+@dataclass
+class Group:
+    name: str
+    grants: list[Grant] = field(default_factory=list)
+    commits: list[Commit] = field(default_factory=list)
+    lookups: list[Lookup] = field(default_factory=list)
+
+
+class Delivery(NamedTuple):
+    partition: int
+    offset: int
+    asked_at: float
+
+
+class Verdict(NamedTuple):
+    """An accept or a reject."""
+    partition: int
+    offset: int
+    is_accept: bool
+    ended_at: float
+    outcome: Outcome
+
+
+@dataclass
+class Queue:
+    name: str
+    deliveries: list[Delivery] = field(default_factory=list)
+    verdicts: list[Verdict] = field(default_factory=list)
+
+
+def placed(contents: list[Content], offset: int) -> list[Record]:
+    """Returns the records of a batch that was acknowledged at this offset."""
+    return [Record(NO_OFFSET if offset == NO_OFFSET else offset + index, *content)
+            for index, content in enumerate(contents)]
+
+
+def copy_key(partition: int, offset: int) -> str:
+    """Returns the key with which a transaction copies a job."""
+    return f"{partition}/{offset}"

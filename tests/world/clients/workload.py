@@ -1,0 +1,219 @@
+"""Chooses the topics and clients of a plan, runs them, and judges their history."""
+import random
+import time
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+
+from . import checks
+from .batches import FILLER_BYTES
+from .client import Client, Shared
+from .findings import Finding
+from .groups import HEARTBEAT_MS, SESSION_MS, ClassicMember, ConsumerMember
+from .history import Group, Partition, Queue, Record, Transaction, Write
+from .queues import LOCK_MS, Worker
+from .readers import EndWatcher, FinalReader, Tail
+from .topics import Creator, Directory
+from .transactions import Copier, Deserter
+from .wire import Address
+from .writers import Acks1Writer, BurstWriter, IdempotentWriter, KeyWriter
+
+KINDS = ("idempotent", "acks1", "transactions", "classic_group", "consumer_group", "queue",
+         "compacted")
+NODE_SETTINGS = {
+    "group.initial.rebalance.delay.ms": "100",
+    "group.min.session.timeout.ms": str(SESSION_MS),
+    **{f"group.{protocol}.{name}": str(value) for protocol in ("consumer", "share")
+       for name, value in (("session.timeout.ms", SESSION_MS),
+                           ("min.session.timeout.ms", SESSION_MS),
+                           ("heartbeat.interval.ms", HEARTBEAT_MS),
+                           ("min.heartbeat.interval.ms", HEARTBEAT_MS),
+                           ("assignment.interval.ms", 200))},
+    "group.share.record.lock.duration.ms": str(LOCK_MS),
+    "group.share.min.record.lock.duration.ms": str(LOCK_MS),
+    "log.cleaner.backoff.ms": "1000",
+}
+JOBS, COPIES, COMPACTED_COPIES, LETTERS = "jobs", "copies", "compacted-copies", "dlq.jobs"
+COMPACTION = {"cleanup.policy": "compact", "segment.ms": "2000", "delete.retention.ms": "2000",
+              "min.cleanable.dirty.ratio": "0.01"}
+QUEUE_SETTINGS = {"share.auto.offset.reset": "earliest", "share.delivery.count.limit": "3",
+                  "errors.deadletterqueue.topic.name": LETTERS,
+                  "errors.deadletterqueue.copy.record.enable": "true"}
+STEP_S = 30  # for each step of the start and of the end, on a cluster without faults
+FINDINGS_MAX = 3  # of one rule
+
+
+@dataclass
+class ClientPlan:
+    replicas: int
+    min_isr: int
+    partitions: int  # of the topics `idempotent` and `acks1`
+    kinds: tuple[str, ...] = KINDS
+    topic_settings: dict[str, str] = field(default_factory=dict)
+
+
+class Clients:
+    def __init__(self, rng: random.Random, brokers: dict[int, Address], plan: ClientPlan) -> None:
+        if unknown := set(plan.kinds) - set(KINDS):
+            raise ValueError(f"there are no clients of the kinds {sorted(unknown)}")
+        # Bursts draw from this later, and must not change what the caller draws.
+        self._shared, self._plan = Shared(random.Random(rng.getrandbits(64)), brokers), plan
+        self._settings: dict[str, dict[str, str]] = {}
+        self._directory = Directory(self._shared)
+        self._writers: list[Client] = []
+        self._consumers: list[Client] = []
+        self._bursts: list[Client] = []
+        self._copiers: list[Client] = []
+        self._workers: list[Client] = []
+        self._transactions: list[Transaction] = []
+        self._groups: list[Group] = []
+        self._queue = Queue("workers")
+        self._add_plain_clients()
+        if {"transactions", "classic_group", "consumer_group", "queue"} & set(plan.kinds):
+            self._add_job_clients()
+        self.topics = list(self._shared.topics)
+        self.writes = self._shared.writes  # of the topics `idempotent` and `acks1`
+        self.lost_acks1: list[Write] = []
+
+    def _add_topic(self, name: str, count: int, settings: dict[str, str]) -> list[Partition]:
+        self._settings[name] = {"min.insync.replicas": str(self._plan.min_isr),
+                                **self._plan.topic_settings, **settings}
+        self._shared.topics[name] = [
+            Partition(name, index, settings is COMPACTION, name in (COPIES, COMPACTED_COPIES))
+            for index in range(count)]
+        return self._shared.topics[name]
+
+    def _add_plain_clients(self) -> None:
+        shared, plan = self._shared, self._plan
+        plain = self._add_topic("idempotent", plan.partitions, {})
+        self._writers += [IdempotentWriter(shared, p, 0.2, is_timed=True) for p in plain]
+        self._consumers += [EndWatcher(shared, broker, plain) for broker in sorted(shared.brokers)]
+        if "acks1" in plan.kinds:
+            self._writers += [Acks1Writer(shared, p)
+                              for p in self._add_topic("acks1", plan.partitions, {})]
+        if "compacted" in plan.kinds:
+            self._writers += [KeyWriter(shared, p, 0.3)
+                              for p in self._add_topic("compacted", 2, COMPACTION)]
+        self._consumers += [Tail(shared, p) for topic in shared.topics.values() for p in topic]
+
+    def _add_job_clients(self) -> None:
+        shared, kinds = self._shared, self._plan.kinds
+        jobs = self._add_topic(JOBS, 3, {})
+        self._writers += [IdempotentWriter(shared, p, 0.6) for p in jobs]
+        for kind, member in ("classic_group", ClassicMember), ("consumer_group", ConsumerMember):
+            if kind in kinds:
+                self._groups.append(group := Group(kind))
+                self._consumers += [member(shared, group, number, jobs) for number in (1, 2)]
+        if "queue" in kinds:
+            self._add_topic(LETTERS, 1, {"errors.deadletterqueue.group.enable": "true"})
+            self._workers += [Worker(shared, self._queue, number, jobs) for number in (1, 2)]
+        if "transactions" in kinds:
+            targets = [self._add_topic(COPIES, 2, {})]
+            if "compacted" in kinds:
+                targets.append(self._add_topic(COMPACTED_COPIES, 1, COMPACTION))
+            self._copiers += [Copier(shared, f"copier {number}", self._transactions,
+                                     jobs[number::2], targets) for number in (0, 1)]
+            partitions = [p for topic in targets for p in topic]
+            self._writers.append(Deserter(shared, self._transactions, partitions))
+            self._consumers += [Tail(shared, p) for p in partitions]
+        self._consumers += self._copiers + self._workers
+
+    def create(self) -> None:
+        """Creates the topics. Raises RuntimeError if the cluster does not let it."""
+        groups = {self._queue.name: QUEUE_SETTINGS} if self._workers else {}
+        creator = Creator(self._shared, self._plan.replicas, self._settings, groups)
+        _start([creator, self._directory])
+        self._await([creator])
+        if not creator.is_done:
+            raise RuntimeError(f"the topics could not be created: {self._shared.findings}")
+
+    def start(self) -> None:
+        _start(self._writers + self._consumers)
+
+    def burst(self, nbytes: int) -> None:
+        """Writes to the topic `idempotent`, until all is acknowledged or nothing is for a while."""
+        partitions, count = self._shared.topics["idempotent"], -(-nbytes // FILLER_BYTES)
+        writers = [BurstWriter(self._shared, p, f"burst {len(self._bursts)}",
+                               len(range(p.index, count, len(partitions))))
+                   for p in partitions[:count]]
+        self._bursts += writers
+        _start(writers)
+        for writer in writers:
+            writer.thread.join()
+
+    def finish(self) -> list[Finding]:
+        """Lets the clients end their work, reads everything back, and checks it."""
+        shared = self._shared
+        shared.is_ending = True
+        self._await(self._writers + self._bursts)
+        shared.has_all_jobs = True
+        self._await(self._consumers)
+        readers = [FinalReader(shared, p) for topic in shared.topics.values() for p in topic]
+        _start(readers)
+        self._await(readers)
+        self._directory.is_halted = True
+        shared.doubt.set()
+        self._directory.thread.join()
+        return _shortened([*self._check(), *shared.findings])
+
+    def summary(self) -> dict[str, int]:
+        return dict(sorted(self._shared.counts.items()))
+
+    def _await(self, clients: Sequence[Client]) -> None:
+        deadline = time.monotonic() + STEP_S
+        for client in clients:
+            client.thread.join(max(deadline - time.monotonic(), 0))
+        late = [client for client in clients if client.thread.is_alive()]
+        for client in late:
+            client.report("stuck", f"it did not finish in {STEP_S} s; its last trouble: "
+                          + client.last_trouble)
+            client.is_halted = True
+        for client in late:
+            client.thread.join()
+
+    def _logs(self, topic: str) -> list[list[Record]]:
+        return [p.log or [] for p in self._shared.topics.get(topic, [])]
+
+    def _check(self) -> Iterator[Finding]:
+        """A partition that could not be read is left out. Its reader has reported that."""
+        partitions = [p for topic in self._shared.topics.values() for p in topic]
+        visible = {record.value for p in partitions if p.is_transactional
+                   for records in [p.log or [], *(read.records for read in p.reads)]
+                   for record in records}
+        for p in partitions:
+            if p.topic == LETTERS:  # the brokers write these, and may repeat one
+                continue
+            if p.log is not None:
+                promised = p.promised + checks.committed_records(self._transactions, p, visible)
+                yield from checks.of_partition(p, p.log, promised)
+                self.lost_acks1 += checks.lost_with_acks1(p, p.log)
+            if p.log is not None and p.is_compacted:
+                self._shared.counts["compacted away"] += len(promised) - len(p.log)
+        yield from checks.of_transactions(self._transactions, visible)
+        for group in self._groups:
+            yield from checks.of_group(group)
+        yield from checks.finished_for_good(self._queue)
+        is_read = all(p.log is not None for p in partitions)
+        if self._copiers:
+            yield from checks.copied_once(self._logs(JOBS), sum(self._logs(COPIES), []),
+                                          is_read and all(c.is_done for c in self._copiers))
+        if is_read and any(worker.is_done for worker in self._workers):
+            letters, = self._logs(LETTERS)
+            self._shared.counts["dead letters"] = len(letters)
+            yield from checks.none_dropped(self._queue, self._logs(JOBS), letters)
+
+
+def _start(clients: Sequence[Client]) -> None:
+    for client in clients:
+        client.thread.start()
+
+
+def _shortened(findings: list[Finding]) -> list[Finding]:
+    counts: Counter[str] = Counter()
+    kept = []
+    for finding in findings:
+        counts[finding.rule] += 1
+        if counts[finding.rule] <= FINDINGS_MAX:
+            kept.append(finding)
+    return kept + [Finding(rule, f"and {count - FINDINGS_MAX} more of this rule")
+                   for rule, count in counts.items() if count > FINDINGS_MAX]
