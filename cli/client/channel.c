@@ -166,11 +166,10 @@ static int await(const struct channel *c, short events, int64_t deadline_ms)
 static int ask(struct channel *c, int16_t api_key, int16_t version, const void *in,
                struct arena *arena, void *out, int64_t timeout_ms)
 {
-    int64_t deadline_ms = clock_monotonic_ms() + timeout_ms;
     int rc;
     channel_send(c, api_key, version, in);
     while ((rc = channel_turn(c)) == 0) {
-        rc = await(c, channel_events(c), deadline_ms);
+        rc = await(c, channel_events(c), c->moved_ms + timeout_ms);
         if (rc < 0)
             return rc;
     }

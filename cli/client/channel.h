@@ -73,8 +73,8 @@ short channel_events(const struct channel *c);
 int channel_answer(struct channel *c, struct arena *arena, void *out) MUST_CHECK;
 
 /* channel_send(), channel_turn() and channel_answer() in one. The answer's data is copied to the
- * arena. -ETIMEDOUT after timeout_ms. -ENOTSUP if a proxy does not pass this request; then the
- * connection can still be used. */
+ * arena. -ETIMEDOUT after timeout_ms of silence. -ENOTSUP if a proxy does not pass this request;
+ * then the connection can still be used. */
 int channel_ask(struct channel *c, int16_t api_key, int16_t version, const void *in,
                 struct arena *arena, void *out, int64_t timeout_ms) MUST_CHECK;
 /* The reason for an error of channel_ask(), for people. */

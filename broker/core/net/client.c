@@ -24,6 +24,9 @@
 #define ANSWER_BYTES_MAX (256u << 20)
 #define ARENA_GROWTH_MAX 64u
 #define CONNECT_MS_MAX   1000 /* the limit for one address while there are others to try */
+/* No event tells that the peer has acknowledged bytes. So a large request is watched. */
+#define LARGE_BYTES    16384
+#define UPLOAD_LOOK_MS 100
 /* Correlation ids start shortly before their largest value and then continue at 0. So every
  * connection soon has this overflow, and an error there is found in tests, not after months. */
 #define CORRELATION_FIRST (INT32_MAX - 99)
@@ -31,7 +34,8 @@
 struct client_call {
     struct list link;
     struct exchange exchange;
-    int64_t deadline_ms;
+    int64_t sent_ms, timeout_ms;
+    int64_t upload_end; /* client.queued after a large request; 0: it is small, or has arrived */
     bool (*goes_on)(const void *response); /* NULL: it has exactly one answer */
     client_answered *answered;
     void *arg;
@@ -61,6 +65,9 @@ struct client {
     struct event *writable;
     struct event *timer;
     struct evbuffer *output;
+    int64_t queued;    /* bytes of all requests */
+    int64_t delivered; /* those that the peer had acknowledged at the last look */
+    int64_t moved_ms;  /* when a part of an answer or of a large request last arrived */
     struct list calls; /* in the order in which they were sent */
     int32_t next_correlation;
     struct read_ahead ahead;
@@ -145,8 +152,31 @@ static int64_t first_deadline(const struct client *c)
 {
     int64_t first = INT64_MAX;
     LIST_FOR_EACH (call, &c->calls, struct client_call, link)
-        first = MIN(first, call->deadline_ms);
+        first = MIN(first, MAX(call->sent_ms, c->moved_ms) + call->timeout_ms);
     return first;
+}
+
+/* Only the oldest request counts. The machine of a frozen process acknowledges later ones, too. */
+static struct client_call *upload_find(const struct client *c)
+{
+    if (list_is_empty(&c->calls) || c->fd < 0 || c->connecting)
+        return NULL;
+    struct client_call *call = CONTAINER_OF(c->calls.next, struct client_call, link);
+    return call->upload_end > 0 ? call : NULL;
+}
+
+static void upload_look(struct client *c, int64_t now_ms)
+{
+    struct client_call *call = upload_find(c);
+    int waiting;
+    if (call == NULL || ioctl(c->fd, TIOCOUTQ, &waiting) != 0)
+        return;
+    int64_t delivered = c->queued - (int64_t)evbuffer_get_length(c->output) - waiting;
+    if (delivered > c->delivered)
+        c->moved_ms = now_ms;
+    c->delivered = delivered;
+    if (delivered >= call->upload_end)
+        call->upload_end = 0;
 }
 
 static void timer_arm(struct client *c)
@@ -157,6 +187,8 @@ static void timer_arm(struct client *c)
     }
     int64_t first = MIN(first_deadline(c), c->connecting ? c->connect_deadline_ms : INT64_MAX);
     int64_t left = MAX(first - clock_monotonic_ms(), (int64_t)0);
+    if (upload_find(c) != NULL)
+        left = MIN(left, (int64_t)UPLOAD_LOOK_MS);
     struct timeval after = {.tv_sec = left / 1000, .tv_usec = left % 1000 * 1000};
     event_add(c->timer, &after);
 }
@@ -222,14 +254,12 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
             return;
         }
     }
-    LIST_FOR_EACH (call, &c->calls, struct client_call, link) {
-        if (call->deadline_ms > now)
-            continue;
-        /* Answers come in order, so no answer is expected after a lost one. */
+    upload_look(c, now);
+    /* Answers come in order, so no answer is expected after a lost one. */
+    if (now >= first_deadline(c))
         fail_all(c, -ETIMEDOUT);
-        return;
-    }
-    timer_arm(c);
+    else
+        timer_arm(c);
 }
 
 struct client *client_new(struct net_thread *thread, const char *host, int32_t port,
@@ -528,6 +558,7 @@ static int receive(struct client *c, uint8_t *out, size_t size, size_t *got)
     ssize_t n = read_ahead_recv(&c->ahead, c->fd, out, size);
     if (n > 0) {
         c->complained = false;
+        c->moved_ms = clock_monotonic_ms();
         *got += (size_t)n;
         return 1;
     }
@@ -589,7 +620,8 @@ void client_send(struct client *c, int16_t api_key, int16_t version, const void 
     net_assert(c->thread);
     struct client_call *call = mem_zalloc(sizeof(*call));
     *call = (struct client_call){.exchange = {api_key, version, c->next_correlation},
-                                 .deadline_ms = clock_monotonic_ms() + timeout_ms,
+                                 .sent_ms = clock_monotonic_ms(),
+                                 .timeout_ms = timeout_ms,
                                  .answered = answered,
                                  .arg = arg};
     c->next_correlation = c->next_correlation < INT32_MAX ? c->next_correlation + 1 : 0;
@@ -607,6 +639,8 @@ void client_send(struct client *c, int16_t api_key, int16_t version, const void 
     struct buffer bytes = {0};
     exchange_encode(&call->exchange, slice_from_text(c->client_id), message, &bytes);
     evbuffer_add(c->output, bytes.data, bytes.size);
+    c->queued += (int64_t)bytes.size;
+    call->upload_end = bytes.size >= LARGE_BYTES ? c->queued : 0;
     buffer_deinit(&bytes);
     timer_arm(c);
     /* The event loop writes the data, so that a failure is never reported before this function

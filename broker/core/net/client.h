@@ -4,6 +4,9 @@
  *
  * A client belongs to one NET thread. It connects when the first request is sent. After the
  * connection broke, it connects again with the next request.
+ *
+ * A timeout measures silence. It begins anew whenever bytes of an answer arrive here, or bytes of
+ * the oldest request arrive at the peer. So a message of any size crosses a link of any speed.
  */
 #pragma once
 
