@@ -99,7 +99,8 @@ class Member(Client):
                 self.group.lookups += look_up(self, self.group.name, self.jobs)
             self.pause(max(due - time.monotonic(), 0.01))
         self.group.lookups += look_up(self, self.group.name, self.jobs)
-        self.leave()
+        if self.member_id:
+            self.leave()
 
     def _has_group_all(self) -> bool:
         reached = {(c.partition, c.offset) for c in self.group.commits if c.outcome == "done"}
