@@ -10,8 +10,6 @@ from nodes import CLIENT_PORT, QUORUM_PORT
 HARM_TIMES = 2  # a harm lasts longer than other faults, so that the node is often demoted
 SLOW_BYTES = 200 << 10  # per second
 LATE_S = (0.01, 0.15)
-# Backward jumps stay below message.timestamp.after.max.ms (one hour). Otherwise the node would
-# reject correct client timestamps as being in the future, as Kafka does.
 JUMPS_S = (-3000, -5, 5, 3600, 86400)
 STARTS_S = (-3000, 30 * 86400, 3650 * 86400)  # ahead by more than any topic's retention
 

@@ -172,6 +172,17 @@ static void log_start_fill(struct replica *r, enum error_code err,
     out->log_start_offset = view.online ? view.log_start_offset : -1;
 }
 
+static void check_at(struct request *req, int64_t now_ms, struct produce_scratch *scratch,
+                     struct checked *c)
+{
+    c->now_ms = now_ms;
+    if (scratch->validation != NULL)
+        validation_begin(scratch->validation, c->topic, &c->rules);
+    c->err = validate_produce(c->in->records, &c->rules, c->now_ms, &req->arena, &scratch->inflated,
+                              &c->v);
+    c->is_unsure = c->rules.judge != NULL && validation_is_unsure(scratch->validation);
+}
+
 static void check(struct request *req, struct replica *r, size_t inflated_max,
                   struct produce_scratch *scratch, struct checked *c)
 {
@@ -180,12 +191,12 @@ static void check(struct request *req, struct replica *r, size_t inflated_max,
     c->rules.decompressed_batch_bytes_max =
         MIN(c->rules.decompressed_batch_bytes_max, inflated_max);
     /* A time that the broker writes into records decides when they expire. */
-    c->now_ms = c->rules.log_append_time ? self_wall_ms(&req->node->self) : clock_wall_ms();
-    if (scratch->validation != NULL)
-        validation_begin(scratch->validation, c->topic, &c->rules);
-    c->err = validate_produce(c->in->records, &c->rules, c->now_ms, &req->arena, &scratch->inflated,
-                              &c->v);
-    c->is_unsure = c->rules.judge != NULL && validation_is_unsure(scratch->validation);
+    struct self *self = &req->node->self;
+    check_at(req, c->rules.log_append_time ? self_wall_ms(self) : clock_wall_ms(), scratch, c);
+    /* Producers give up after this error, so one wrong clock must not cause it. The majority's time
+     * comes second, because it is late by a heartbeat when all clocks are corrected at once. */
+    if (c->err == ERR_INVALID_TIMESTAMP)
+        check_at(req, self_wall_ms(self), scratch, c);
 }
 
 /* `c` has been checked if it has a batch. */

@@ -16,6 +16,7 @@ from raw.records import batch, batches, now_ms
 from wall_clock import Clock
 
 MONTH_S = 30 * 86400
+INVALID_TIMESTAMP = 32
 QUICK = {"log_retention_check_interval_ms": 100, "offsets_retention_check_interval_ms": 100,
          "log_cleaner_backoff_ms": 50, "log_segment_bytes": 1 << 20}
 
@@ -121,6 +122,13 @@ def test_node_that_is_a_month_behind_stores_the_time_of_the_majority(make_cluste
                                 if cluster.coordinator(name) == 3), None))
     commit(cluster, group, "stamped")
     assert rows(cluster, 3, f"SELECT commit_time_ms > {began_ms} FROM group_offsets") == [(1,)]
+
+    cluster.create_topic("plain", 3)
+    led = lead(cluster, "plain", 3)
+    write(cluster, "plain", led)
+    with cluster.connect(3) as conn:
+        future = batch([b"x"], timestamps=[now_ms() + 86_400_000])
+        assert api.produce(conn, "plain", future, partition=led).error == INVALID_TIMESTAMP
 
 
 def test_cluster_of_two_expires_records_also_while_one_is_down(make_cluster):
