@@ -555,6 +555,21 @@ static void put_back(struct replica *r, const struct buffer *good)
     mutex_unlock(&r->lock);
 }
 
+/* A file keeps the error of a failed sync. A flush that still had the file before it would get the
+ * error that the test makes for the repair, and would rightly take the replica offline. */
+static void await_all_flushed(struct replica *r)
+{
+    for (int waited_ms = 0;; waited_ms++) {
+        mutex_lock(&r->lock);
+        bool idle = ENTRY(r)->flush == FLUSH_IDLE && !ENTRY(r)->dirty && !flush_is_due(ENTRY(r));
+        mutex_unlock(&r->lock);
+        if (idle)
+            return;
+        assert_true(waited_ms < WAIT_S * 1000);
+        usleep(1000);
+    }
+}
+
 /* A flush or the scrubber may still use the file. */
 static void close_when_idle(struct segment *seg)
 {
@@ -597,6 +612,7 @@ static void damage_is_known_until_it_is_mended_on_disk(void **state)
     struct replica *r = replicas_find(rs, topic_t, 0);
     for (int i = 0; i < 60; i++)
         produce(rs, r);
+    await_all_flushed(r);
     for (size_t i = 0; i < ARRAY_COUNT(FAIL_ERRORS); i++) {
         bool failed = true;
         for (int at = 0; failed; at++) {
