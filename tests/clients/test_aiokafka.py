@@ -16,10 +16,10 @@ from aiokafka.errors import (InvalidReplicationFactorError, InvalidTopicError,
                              for_code)
 from aiokafka.structs import OffsetAndMetadata
 
+import waiting
 from scenario import CODECS, records_for
 
 LIMIT_S = 60
-SETTLE_S = 20
 
 
 def in_loop(test):
@@ -73,11 +73,10 @@ class Clients:
 
 
 async def until(holds, what):
-    deadline = time.monotonic() + SETTLE_S
-    while not (answer := await holds()):
-        assert time.monotonic() < deadline, f"{what} did not come within {SETTLE_S} s"
-        await asyncio.sleep(0.02)
-    return answer
+    """The waiting is in a thread, so that the clients' loop goes on."""
+    loop = asyncio.get_running_loop()
+    return await asyncio.to_thread(
+        waiting.until, lambda: asyncio.run_coroutine_threadsafe(holds(), loop).result(), what=what)
 
 
 async def settle(target):
@@ -223,10 +222,11 @@ async def test_transaction_carries_offsets(clients, target, topic, group):
         await (producer.commit_transaction() if commit else producer.abort_transaction())
         await settle(target)
 
+    async def stored():  # the group's coordinator may learn of it later
+        return await consumer.committed(part) == 5
+
     await one(5, True)
-    deadline = time.monotonic() + SETTLE_S  # the group's coordinator may learn of it later
-    while await consumer.committed(part) != 5:
-        assert time.monotonic() < deadline, "the committed offset did not come"
+    await until(stored, "the committed offset")
     await one(9, False)
     assert await consumer.committed(part) == 5
 

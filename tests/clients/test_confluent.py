@@ -70,12 +70,13 @@ def send(producer, topic, records, partition=0):
 def take(consumer, count, timeout_s=30):
     """The next `count` messages."""
     out = []
-    deadline = time.monotonic() + timeout_s
-    while len(out) < count:
-        assert time.monotonic() < deadline, f"{len(out)} of {count} messages in {timeout_s} s"
+
+    def enough():
         for msg in consumer.consume(count - len(out), 0.5):
             assert msg.error() is None, msg.error()
             out.append(msg)
+        return len(out) >= count
+    until(enough, timeout_s, f"{count} messages")
     return out
 
 

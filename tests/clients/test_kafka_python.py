@@ -57,11 +57,8 @@ POLL_MS = 1000
 
 def take(consumer, count, timeout_s=30):
     out = []
-    deadline = time.monotonic() + timeout_s
-    while len(out) < count:
-        assert time.monotonic() < deadline, f"{len(out)} of {count} messages in {timeout_s} s"
-        for messages in consumer.poll(POLL_MS).values():
-            out += messages
+    until(lambda: out.extend(m for part in consumer.poll(POLL_MS).values() for m in part)
+          or len(out) >= count, timeout_s, f"{count} messages")
     return out
 
 

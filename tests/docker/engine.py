@@ -1,14 +1,19 @@
 """A private Docker engine, and the images that the tests run on it."""
+import contextlib
 import os
 import re
 import shutil
 import signal
 import subprocess
+import sys
 import time
 
 from relay import GATEWAY, deny_names
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+sys.path.append(f"{ROOT}/tests/lib")
+import waiting  # noqa: E402
+
 BASE = os.environ.get("BASE", "")
 SUITE = "trixie"
 IMAGE_BYTES_MAX = 120 * 1000 * 1000
@@ -61,15 +66,10 @@ def download(step):
 
 
 def until(what, timeout_s, attempt):
-    """The first true result of attempt()."""
-    deadline = time.monotonic() + timeout_s
-    while True:
-        result = attempt()
-        if result:
-            return result
-        if time.monotonic() > deadline:
-            raise Failure(f"not within {timeout_s} s: {what}")
-        time.sleep(0.2)
+    try:
+        return waiting.until(attempt, timeout_s, what, pause_s=0.2)
+    except waiting.Late as late:
+        raise Failure(late) from None
 
 
 class Engine:
@@ -95,13 +95,15 @@ class Engine:
         command = ["unshare", "--mount", *command] # its mounts disappear when it exits
         with open(f"{self.dir}/dockerd.log", "ab") as log:
             self.process = subprocess.Popen(command, stdout=log, stderr=log)
-        deadline = time.monotonic() + 60
-        while subprocess.run(["docker", "info"], env=self.environment,
-                             capture_output=True).returncode != 0:
-            if self.process.poll() is not None or time.monotonic() > deadline:
-                with open(f"{self.dir}/dockerd.log", encoding="utf-8") as log:
-                    raise Skip(f"no Docker engine runs here: {log.read().strip()[-300:]}")
-            time.sleep(0.2)
+
+        def answers():
+            return not subprocess.run(["docker", "info"], env=self.environment,
+                                      capture_output=True).returncode
+        with contextlib.suppress(Failure):
+            until("dockerd", 60, lambda: answers() or self.process.poll() is not None)
+        if not answers():
+            with open(f"{self.dir}/dockerd.log", encoding="utf-8") as log:
+                raise Skip(f"no Docker engine runs here: {log.read().strip()[-300:]}")
         if inside:
             deny_names(self.namespace)
 

@@ -17,6 +17,9 @@ import time
 import unittest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+sys.path.append(f"{HERE}/../lib")
+import waiting  # noqa: E402
+
 BINARY = os.path.abspath(os.environ.get("MILLRACE", "millrace"))
 SKIPPED = 77
 USER = "10092:10092"
@@ -91,11 +94,14 @@ class Container:
         return found
 
     def until(self, what, attempt):
-        deadline = time.monotonic() + WAIT_S
-        while not attempt():
-            if self.process.poll() is not None or time.monotonic() > deadline:
-                raise AssertionError(f"{what} did not come\n" + "\n".join(self.log()))
-            time.sleep(0.005)
+        def look():
+            found = attempt()
+            assert found or self.process.poll() is None, f"the container ended before {what} came"
+            return found
+        try:
+            waiting.until(look, WAIT_S, what, pause_s=0.005)
+        except AssertionError as error:
+            raise AssertionError("\n".join([str(error), *self.log()])) from None
 
     @property
     def pid(self):

@@ -6,6 +6,10 @@ SLOWER = int(os.environ.get("MILLRACE_TEST_SLOWER", "1"))  # multiplies timeouts
 WATCHES = []  # each is called in every round, and raises if waiting has become pointless
 
 
+class Late(AssertionError):
+    """The state did not come in time."""
+
+
 def until(attempt, timeout_s=20, what="the expected state", passing=(), pause_s=0.02):
     """Calls `attempt` until it returns a true value, and returns that value. The exceptions in
     `passing` count as "not yet"."""
@@ -19,8 +23,8 @@ def until(attempt, timeout_s=20, what="the expected state", passing=(), pause_s=
             last = ""
         if answer:
             return answer
-        assert time.monotonic() < deadline, (
-            f"{what} did not come within {timeout_s * SLOWER} s{last}")
+        if time.monotonic() >= deadline:
+            raise Late(f"{what} did not come within {timeout_s * SLOWER} s{last}")
         for watch in WATCHES:
             watch(what)
         time.sleep(pause_s)

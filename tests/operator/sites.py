@@ -6,12 +6,12 @@ import json
 import os
 import shutil
 import subprocess
-import time
 
 from calm import CALM
 from millrace_cluster import BROKEN, SLOWER
 from ports import port_block, port_of
 from tiers import tier_settings
+from waiting import Late, until
 
 BINARY = os.environ["MILLRACE"]
 PATIENCE_S = int(os.environ.get("MILLRACE_PATIENCE_S", "60")) * SLOWER
@@ -69,17 +69,19 @@ def rows(done):
 
 def eventually(attempt):
     """Repeats `attempt` until it raises nothing, and returns its result."""
-    deadline, pause_s = time.monotonic() + PATIENCE_S, 0.05
-    while True:
+    problems = []
+
+    def once():
         try:
-            return attempt()
+            return [attempt()]
         except (Finding, Refused) as problem:
             if isinstance(problem, Finding) and problem.kind in FINAL:
                 raise
-            if time.monotonic() > deadline:
-                raise problem if isinstance(problem, Finding) else Finding("stuck", problem)
-        time.sleep(pause_s)
-        pause_s = min(pause_s * 1.5, 1)
+            problems.append(problem if isinstance(problem, Finding) else Finding("stuck", problem))
+    try:
+        return until(once, PATIENCE_S / SLOWER, pause_s=0.2)[0]
+    except Late:
+        raise problems[-1] from None
 
 
 def expect(holds, kind, text):

@@ -6,6 +6,7 @@ import pytest
 from messages import ask
 from raw import api, wire
 from raw.records import batch
+from target import until
 
 RATE = 100_000
 BURST = 10 * RATE  # an idle client may use ten seconds of its quota at once
@@ -133,11 +134,8 @@ def test_c76_more_specific_quota_counts(target, topic, client_id, quota):
 def test_c76_client_that_keeps_the_broker_busy_is_held_back(target, client_id, quota):
     quota("request_percentage", 0.01)
     with target.connect(client_id=client_id) as conn, target.connect() as other:
-        deadline = time.monotonic() + 20
-        while not (answer := ask(conn, "DescribeConfigs", 4, resources=[
-                {"resource_type": 4, "resource_name": "1"}]))["throttle_time_ms"]:
-            assert time.monotonic() < deadline
-        assert 0 < answer["throttle_time_ms"] <= 1000
+        assert until(lambda: ask(conn, "DescribeConfigs", 4, resources=[
+            {"resource_type": 4, "resource_name": "1"}])["throttle_time_ms"], pause_s=0) <= 1000
         assert ask(other, "ListGroups", 4)["throttle_time_ms"] == 0
 
 

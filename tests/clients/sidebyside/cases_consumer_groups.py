@@ -4,11 +4,11 @@ import time
 import uuid
 
 from cases_admin import versions
+from waiting import until
 
 KEEP = {"instance_id": None, "rack_id": None, "rebalance_timeout_ms": -1,
         "subscribed_topic_names": None, "subscribed_topic_regex": None, "server_assignor": None,
         "topic_partitions": None}
-SETTLE_S = 15
 
 
 class Group:
@@ -49,12 +49,12 @@ class Group:
 
     def settle(self, *members):
         """Heartbeats until the group is stable. Returns each member's epoch and partition count."""
-        deadline = time.monotonic() + SETTLE_S
-        while self.describe()["group_state"] != "Stable":
-            assert time.monotonic() < deadline, self.describe()
-            for member in members:
+        def stable():
+            state = self.describe()["group_state"]
+            for member in members if state != "Stable" else ():
                 self.beat(member)
-            time.sleep(0.1)
+            return state == "Stable"
+        until(stable, what="a stable group", pause_s=0.1)
         return [(m, self.epochs[m], count(self.owned[m])) for m in members]
 
     def describe(self):

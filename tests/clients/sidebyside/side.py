@@ -8,14 +8,15 @@ from messages import ask
 from calm import CALM
 from ports import port_block
 from raw.wire import Closed, Connection
+from waiting import until
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 SETTINGS = {"default.replication.factor": "3", "num.partitions": "1", "min.insync.replicas": "1",
             "auto.create.topics.enable": "false", "group.initial.rebalance.delay.ms": "0",
             "num.network.threads": "3", **CALM}
 GROUP, TRANSACTION = 0, 1  # key types of FindCoordinator
-COORDINATOR_MOVES, COORDINATOR_S_MAX = {14, 15, 16}, 20
-SETTLE_S, SETTLE_S_MAX = 0.2, 10  # Apache Kafka answers before all brokers know of a change
+COORDINATOR_MOVES = {14, 15, 16}
+SETTLE_S = 0.2  # Apache Kafka answers before all brokers know of a change
 
 
 def codes(answer):
@@ -78,24 +79,18 @@ class Side:
 
     def at_coordinator(self, key, name, version, key_type=GROUP, **values):
         """Calls the coordinator of a group or transactional id. Retries until it is ready."""
-        deadline = time.monotonic() + COORDINATOR_S_MAX
-        while True:
+        def attempt():
             answer = self.call(self.coordinator(key, key_type), name, version, **values)
-            if not set(codes(answer)) & COORDINATOR_MOVES:
-                return answer
-            assert time.monotonic() < deadline, answer
-            time.sleep(0.05)
+            return not set(codes(answer)) & COORDINATOR_MOVES and [answer]
+        return until(attempt, what=f"an answer to {name} from a coordinator")[0]
 
     def coordinator(self, key, key_type=GROUP):
         """Returns the coordinator's node id. It does not change once that node has answered."""
-        deadline = time.monotonic() + COORDINATOR_S_MAX
-        while True:
+        def attempt():
             found = self.call(1, "FindCoordinator", 4, key_type=key_type,
                               coordinator_keys=[key])["coordinators"][0]
-            if found["error_code"] == 0:
-                return found["node_id"]
-            assert time.monotonic() < deadline, found
-            time.sleep(0.05)
+            return found["error_code"] == 0 and found["node_id"]
+        return until(attempt, what=f"a coordinator of {key}")
 
     def change(self, node, name, version, **values):
         """Sends a request, and waits until every broker knows the change."""
@@ -109,16 +104,13 @@ class Side:
         Millrace needs no wait, because it answers only after that."""
         if not self.is_kafka:
             return
-        deadline = time.monotonic() + SETTLE_S_MAX
-        goal = None
-        while time.monotonic() < deadline:
-            answer = self.call(1, "DescribeQuorum", 1, topics=[
-                {"topic_name": "__cluster_metadata", "partitions": [{"partition_index": 0}]}])
-            quorum = answer["topics"][0]["partitions"][0]
-            goal = goal or quorum["high_watermark"]
-            if all(v["log_end_offset"] >= goal for v in quorum["current_voters"]):
-                break
-            time.sleep(0.02)
+
+        def quorum():
+            return self.call(1, "DescribeQuorum", 1, topics=[
+                {"topic_name": "__cluster_metadata", "partitions": [{"partition_index": 0}]}
+            ])["topics"][0]["partitions"][0]
+        goal = quorum()["high_watermark"]
+        until(lambda: all(v["log_end_offset"] >= goal for v in quorum()["current_voters"]))
         time.sleep(SETTLE_S)
 
     def topic(self, partitions=1, replicas=((1, 2, 3), (2, 3, 1), (3, 1, 2)), configs=()):
