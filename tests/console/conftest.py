@@ -1,28 +1,24 @@
 """One Chromium and two clusters for all tests. An error in the browser fails its test."""
 import pytest
 from browser import Tab, chromium, console_url
-from cluster_fixtures import clusters
+
+pytest_plugins = ["cluster_fixtures"]
 
 ZONE = "Asia/Tokyo"  # +09:00 all year
 
 
 @pytest.fixture(scope="session")
-def make_cluster(request, tmp_path_factory):
-    yield from clusters(tmp_path_factory.mktemp("nodes"), lambda: request.session.testsfailed)
-
-
-@pytest.fixture(scope="session")
-def nodes(make_cluster):
+def nodes(make_lasting):
     """Three nodes without a login. Tests leave them running."""
-    cluster = make_cluster(3, group_initial_rebalance_delay_ms=0)
+    cluster = make_lasting(3, group_initial_rebalance_delay_ms=0)
     cluster.create_topic("orders", 2, retention_ms="-1")  # Early: its charts need two samples.
     return cluster
 
 
 @pytest.fixture(scope="session")
-def guarded(make_cluster):
+def guarded(make_lasting):
     """One node with users and ACLs. The tests' own clients use its listener without SASL."""
-    cluster = make_cluster(
+    cluster = make_lasting(
         0, sasl_enabled_mechanisms="SCRAM-SHA-512", super_users="User:admin;User:ANONYMOUS",
         create_users="SCRAM-SHA-512=[name=admin,password=admin-secret]",
         authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer")
@@ -45,7 +41,8 @@ def shared_tab(browser):
 
 
 @pytest.fixture
-def tab(shared_tab, nodes):
+def tab(shared_tab, nodes, make_cluster):
+    """It names make_cluster, so that it leaves its page before the test's own nodes end."""
     shared_tab.url = console_url(nodes)
     yield shared_tab
     assert shared_tab.leave() == []

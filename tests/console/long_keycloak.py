@@ -49,8 +49,8 @@ def column_of_keycloak(issuer):
 
 
 @pytest.fixture(name="site", scope="module")
-def _site(make_cluster, tmp_path_factory):
-    folder, cluster = tmp_path_factory.mktemp("keycloak"), make_cluster(0)
+def _site(make_shared, tmp_path_factory):
+    folder, cluster = tmp_path_factory.mktemp("keycloak"), make_shared(0)
     company = Authority(folder / "company")
     with keycloak(folder, cluster.port + 1, company, realm(console_url(cluster))) as issuer:
         cluster.settings = {

@@ -12,8 +12,8 @@ LARGE = 2**53 + 1
 
 
 @pytest.fixture(scope="module")
-def shop(make_cluster):
-    cluster = with_registry(make_cluster, 1)
+def shop(make_shared):
+    cluster = with_registry(make_shared, 1)
     cluster.create_topic("sales", replicas=1)
     first = [{"name": "old", "type": "int"}, {"name": "id", "type": "long", "default": LARGE}]
     second = [first[1], {"name": "note", "type": "string", "default": MARKUP}]

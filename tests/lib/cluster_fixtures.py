@@ -77,12 +77,21 @@ def settings():
 
 
 @pytest.fixture(scope="module")
-def shared_nodes(request, settings, tmp_path_factory):
-    made = clusters(tmp_path_factory.mktemp("shared"), lambda: request.session.testsfailed,
-                    is_production(request))
-    yield next(made)(3, **settings)
-    for _ in made:
-        pass
+def make_shared(request, tmp_path_factory):
+    """Like make_cluster, for clusters that live as long as the tests of a file."""
+    yield from clusters(tmp_path_factory.mktemp("shared"), lambda: request.session.testsfailed,
+                        is_production(request))
+
+
+@pytest.fixture(scope="session")
+def make_lasting(request, tmp_path_factory):
+    """The same for all files of a run. These nodes are always calm."""
+    yield from clusters(tmp_path_factory.mktemp("lasting"), lambda: request.session.testsfailed)
+
+
+@pytest.fixture(scope="module")
+def shared_nodes(make_shared, settings):
+    return make_shared(3, **settings)
 
 
 @pytest.fixture
@@ -96,7 +105,7 @@ def shared(shared_nodes):
                 shared_nodes.resume(node)
         shared_nodes.up_again()
     shared_nodes.wanted_down.clear()
-    shared_nodes.settle_if_open()
+    shared_nodes.settle_if_known()
     shared_nodes.mark()
     return shared_nodes
 

@@ -6,6 +6,7 @@ import pathlib
 import re
 import select
 import signal
+import ssl
 import subprocess
 import sys
 
@@ -68,10 +69,10 @@ class Cluster:
 
     # ---- nodes
 
-    def up(self, count=3):
-        self.run("up", count)
+    def up(self, count=3, secure=False):
+        self.run(*["--secure"] * secure, "up", count)
         Cluster.live_ones.append(self)
-        self.settle_if_open()
+        self.settle_if_known()
         return self
 
     def kill(self, node):
@@ -86,12 +87,12 @@ class Cluster:
         """Starts all nodes that are not running."""
         self.run("up")
         self.wanted_down.clear()
-        self.settle_if_open()
+        self.settle_if_known()
 
     def start(self, node, env=None):
         self.run("start", node, env=env)
         self.wanted_down.discard(node)
-        self.settle_if_open(node)
+        self.settle_if_known(node)
 
     def start_only(self, node, env=None):
         """Start it without waiting until it serves."""
@@ -109,24 +110,43 @@ class Cluster:
         """The barrier: waits until every running broker that `witness` takes for live has applied
         the newest metadata that any of them has now."""
         def applied(node):
-            with self.connect(node, timeout_s=5) as conn:
+            with self.connect_as_node(node) as conn:
                 answer = conn.call(AWAIT_IMAGE, 0, Writer(True).i64(0).tags().done())
             return answer.i64() if answer.i16() == 0 else -1
 
         def indexes():
             running = [node for node in self.live() if self.state(node) == "running"]
-            return [applied(node) for node in self.active(witness or running[0]) & set(running)]
+            with self.connect_as_node(witness or running[0]) as conn:
+                active = api.describe_cluster(conn).brokers
+            return [applied(node) for node in running if node in active]
 
         newest = max(until(indexes, what="a live broker"))
         until(lambda: min(indexes(), default=-1) >= max(newest, 0),
               what="the same metadata on all nodes")
 
-    def settle_if_open(self, witness=None):
-        """Only nodes may ask for the barrier, so a cluster with logins or ACLs goes without it."""
-        text = "".join(path.read_text() for path in self.dir.glob("node-*/server.properties"))
-        closed = re.search(r"(?m)^(authorizer|listener\.|inter\.broker)|SSL|SASL", text)
-        if not closed and not self.is_configured_by_env:
+    def settle_if_known(self, witness=None):
+        """Variables may have given a node other ports and keys than its file names. A single node
+        that is closed to strangers is left alone, because its tests count logins and refusals."""
+        if not self.is_configured_by_env and (len(self.ids()) > 1 or not self.is_closed()):
             self.settle(witness)
+
+    def is_closed(self):
+        text = "".join(path.read_text() for path in self.dir.glob("node-*/server.properties"))
+        return re.search(r"(?m)^(authorizer|listener\.|inter\.broker)|SSL|SASL", text)
+
+    def connect_as_node(self, node):
+        """Only nodes may ask for the barrier. In a cluster with logins or ACLs, that takes the
+        CONTROLLER port and, if it has TLS, the node's own certificate."""
+        if not self.is_closed():
+            return self.connect(node, timeout_s=5)
+        text = (self.dir / f"node-{node}" / "server.properties").read_text()
+        keys, tls = dict(re.findall(r"(?m)^([^#=\n]+)=(.*)", text)), None
+        if "CONTROLLER:SSL" in keys.get("listener.security.protocol.map", ""):
+            tls = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+            tls.load_verify_locations(keys["ssl.truststore.location"])
+            tls.load_cert_chain(keys["ssl.keystore.location"])
+        address = re.search(r"CONTROLLER://([^,]*)", keys["listeners"])[1]
+        return Connection(address, timeout_s=5, tls=tls)
 
     def end(self):
         """Kills all running nodes."""

@@ -564,8 +564,7 @@ def secured(cluster, name):
 @pytest.mark.parametrize("settings", [{}, {"authorizer_class_name": AUTHORIZER}])
 def test_nodes_replicate_and_nobody_else_poses_as_a_replica(make_cluster, settings):
     cluster = make_cluster(0, **settings)
-    cluster.run("--secure", "up", 3)
-    cluster.up(3)
+    cluster.up(3, secure=True)
     with secured(cluster, "node-2") as node, secured(cluster, "client") as client:
         made = ask(node, "CreateTopics", 7, topics=[
             {"name": TOPIC, "num_partitions": 1, "assignments": [], "replication_factor": 3}])
@@ -585,8 +584,7 @@ def test_nodes_replicate_and_nobody_else_poses_as_a_replica(make_cluster, settin
 def test_transactions_end_where_only_nodes_may_write_markers(make_cluster):
     cluster = make_cluster(0, authorizer_class_name=AUTHORIZER, super_users="User:CN=client",
                            num_partitions=6)
-    cluster.run("--secure", "up", 3)
-    cluster.up(3)
+    cluster.up(3, secure=True)
     folder = cluster.dir / "certificates"
     settings = {"bootstrap.servers": cluster.bootstrap(), "security.protocol": "SSL",
                 "ssl.ca.location": str(folder / "authority.pem"),

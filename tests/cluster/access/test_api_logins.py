@@ -7,7 +7,6 @@ import uuid
 from concurrent.futures import ThreadPoolExecutor, as_completed
 
 import pytest
-from cluster_fixtures import clusters
 from console_api import Api, example
 from messages import ask
 from metrics import scrape, value
@@ -31,21 +30,17 @@ def _issuer(tmp_path_factory):
 
 
 @pytest.fixture(name="closed", scope="module")
-def _closed(tmp_path_factory, request, issuer):
-    made = clusters(tmp_path_factory.mktemp("closed"), lambda: request.session.testsfailed)
-    cluster = next(made)(0, **issuer.settings(), **{
+def _closed(make_shared, issuer):
+    cluster = make_shared(0, **issuer.settings(), **{
         "sasl.enabled.mechanisms": "SCRAM-SHA-512,OAUTHBEARER",
         "super.users": "User:admin;User:CN=admin",
         "create.users": FIRST_USER})
-    try:
-        cluster.run("--secure", "up", 3)
-        admin = Api(cluster, login=ADMIN)
-        admin.do("POST", "topics", {"name": "example", "partitions": 3})
-        admin.do("POST", "groups/example/offsets",
-                 {"to": "oldest", "topic": "example", "dry_run": False})
-        yield cluster
-    finally:
-        next(made, None)
+    cluster.up(3, secure=True)
+    admin = Api(cluster, login=ADMIN)
+    admin.do("POST", "topics", {"name": "example", "partitions": 3})
+    admin.do("POST", "groups/example/offsets",
+             {"to": "oldest", "topic": "example", "dry_run": False})
+    return cluster
 
 
 @pytest.fixture(name="admin")

@@ -189,8 +189,7 @@ def test_a_secure_cluster_comes_up_grows_and_serves_who_has_a_certificate(make_c
 
 def test_a_node_with_anothers_certificate_stays_out_until_it_gets_its_own(make_cluster):
     cluster = make_cluster(0)
-    cluster.run("--secure", "up", 3)
-    cluster.up(3)
+    cluster.up(3, secure=True)
     own, other = (cluster.dir / "certificates" / f"node-{node}.pem" for node in (3, 2))
     right = own.read_text()
     cluster.stop(3)

@@ -10,7 +10,6 @@ import uuid
 import pytest
 
 from certificates import Authority
-from cluster_fixtures import clusters
 from commands import BINARY
 from console_api import Api
 from guarded import Guarded, acl, create_acls
@@ -128,31 +127,27 @@ def _provider(tmp_path_factory):
 
 
 @pytest.fixture(name="closed", scope="module")
-def _closed(tmp_path_factory, request, provider):
+def _closed(make_shared, provider):
     """Three nodes that reach the provider through a proxy, and trust its private authority."""
-    made = clusters(tmp_path_factory.mktemp("closed"), lambda: request.session.testsfailed)
-    cluster = next(made)(0, **provider.settings(), **{
+    cluster = make_shared(0, **provider.settings(), **{
         "sasl.enabled.mechanisms": "OAUTHBEARER", "super.users": "Group:admins;User:CN=admin",
         "sasl.oauthbearer.groups.claim.name": "groups", "connections.max.reauth.ms": 3600000,
         "delegation.token.secret.key": "secret", "http.oidc.session.ms": 7000 * SLOWER,
         "http.oidc.audience": "millrace",
         "sasl.oauthbearer.proxy.url": f"http://me:word@127.0.0.1:{provider.proxy.server_port}"})
     cluster.settings["listener.name.sasl_ssl.oauthbearer.sasl.jaas.config"] = provider.jaas
-    try:
-        cluster.run("--secure", "up", 3)
-        admin = Api(cluster, Authorization=f"Bearer {provider.token('root', groups=['admins'])}")
-        until(lambda: admin.ask("GET", "topics")[0] == 200)
-        for topic in ("orders", "offers"):
-            admin.do("POST", "topics", {"name": topic, "partitions": 3})
-        for group, kind, name, operation, permission in (
-                ("shop", "TOPIC", "orders", "ALL", "ALLOW"), ("shop", "GROUP", "*", "ALL", "ALLOW"),
-                ("interns", "TOPIC", "orders", "WRITE", "DENY")):
-            admin.do("POST", "acls", {"principal": f"Group:{group}", "resource_type": kind,
-                                      "name": name, "operation": operation,
-                                      "permission": permission})
-        yield cluster
-    finally:
-        next(made, None)
+    cluster.up(3, secure=True)
+    admin = Api(cluster, Authorization=f"Bearer {provider.token('root', groups=['admins'])}")
+    until(lambda: admin.ask("GET", "topics")[0] == 200)
+    for topic in ("orders", "offers"):
+        admin.do("POST", "topics", {"name": topic, "partitions": 3})
+    for group, kind, name, operation, permission in (
+            ("shop", "TOPIC", "orders", "ALL", "ALLOW"), ("shop", "GROUP", "*", "ALL", "ALLOW"),
+            ("interns", "TOPIC", "orders", "WRITE", "DENY")):
+        admin.do("POST", "acls", {"principal": f"Group:{group}", "resource_type": kind,
+                                  "name": name, "operation": operation,
+                                  "permission": permission})
+    return cluster
 
 
 def client(cluster, node, token):

@@ -9,7 +9,6 @@ import uuid
 
 import pytest
 from certificates import Authority
-from cluster_fixtures import clusters
 from confluent_kafka import KafkaError, KafkaException, Producer
 from confluent_kafka.admin import AdminClient
 from guarded import set_password
@@ -35,20 +34,16 @@ def _issuer(tmp_path_factory):
 
 
 @pytest.fixture(name="closed", scope="module")
-def _closed(tmp_path_factory, request, issuer):
+def _closed(make_shared, issuer):
     """Three nodes whose only listener for clients and brokers asks for a password."""
-    made = clusters(tmp_path_factory.mktemp("sasl"), lambda: request.session.testsfailed)
-    cluster = next(made)(0, **{
+    cluster = make_shared(0, **{
         "listener.security.protocol.map": "SSL:SASL_SSL,CONTROLLER:SSL",
         "allow.everyone.if.no.acl.found": "true",
         "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER",
         **issuer.settings(),
         "listener.name.ssl.plain.sasl.jaas.config": USERS})
-    try:
-        cluster.run("--secure", "up", 3)
-        yield cluster
-    finally:
-        next(made, None)
+    cluster.up(3, secure=True)
+    return cluster
 
 
 def authority(cluster):
@@ -192,25 +187,21 @@ def is_answered(conn):
 
 
 @pytest.fixture(name="node", scope="module")
-def _node(tmp_path_factory, request):
+def _node(make_shared):
     """A cluster of one node that has listeners with SASL and without TLS."""
-    made = clusters(tmp_path_factory.mktemp("raw"), lambda: request.session.testsfailed)
-    cluster = next(made)(1)
-    try:
-        cluster.stop(1)
-        address, short = (f"127.0.0.1:{cluster.port + more}" for more in (10, 11))
-        cluster.start(1, env={
-            "KAFKA_LISTENERS": f"PLAINTEXT://{cluster.address(1)},IN://{address},SHORT://{short},"
-                               f"CONTROLLER://127.0.0.1:{cluster.port + 1000}",
-            "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "IN:SASL_PLAINTEXT,SHORT:SASL_PLAINTEXT",
-            "KAFKA_CONNECTION_LOGIN_TIMEOUT_MS": "3000",
-            "KAFKA_SASL_ENABLED_MECHANISMS": "PLAIN,SCRAM-SHA-512",
-            "KAFKA_LISTENER_NAME_IN_PLAIN_SASL_JAAS_CONFIG": USERS,
-            "KAFKA_LISTENER_NAME_SHORT_PLAIN_SASL_JAAS_CONFIG": USERS,
-            "KAFKA_LISTENER_NAME_SHORT_CONNECTIONS_MAX_REAUTH_MS": str(SESSION_MS)})
-        yield cluster
-    finally:
-        next(made, None)
+    cluster = make_shared(1)
+    cluster.stop(1)
+    address, short = (f"127.0.0.1:{cluster.port + more}" for more in (10, 11))
+    cluster.start(1, env={
+        "KAFKA_LISTENERS": f"PLAINTEXT://{cluster.address(1)},IN://{address},SHORT://{short},"
+                           f"CONTROLLER://127.0.0.1:{cluster.port + 1000}",
+        "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "IN:SASL_PLAINTEXT,SHORT:SASL_PLAINTEXT",
+        "KAFKA_CONNECTION_LOGIN_TIMEOUT_MS": "3000",
+        "KAFKA_SASL_ENABLED_MECHANISMS": "PLAIN,SCRAM-SHA-512",
+        "KAFKA_LISTENER_NAME_IN_PLAIN_SASL_JAAS_CONFIG": USERS,
+        "KAFKA_LISTENER_NAME_SHORT_PLAIN_SASL_JAAS_CONFIG": USERS,
+        "KAFKA_LISTENER_NAME_SHORT_CONNECTIONS_MAX_REAUTH_MS": str(SESSION_MS)})
+    return cluster
 
 
 @pytest.fixture(name="port", scope="module")

@@ -5,7 +5,6 @@ import subprocess
 
 import pytest
 
-from cluster_fixtures import clusters
 from commands import BINARY
 from millrace_cluster import SLOWER, until
 
@@ -15,12 +14,10 @@ SMALL = ["--partitions", "3", "--record-size", "100", "--disk", "50", "--json",
 
 
 @pytest.fixture(scope="module")
-def node(request, tmp_path_factory):
-    made = clusters(tmp_path_factory.mktemp("node"), lambda: request.session.testsfailed)
-    cluster = next(made)(1)
+def node(make_shared):
+    cluster = make_shared(1)
     cluster.create_topic(OTHER, replicas=1)
-    yield cluster
-    next(made, None)
+    return cluster
 
 
 def run(node, *words, status=0):

@@ -9,7 +9,6 @@ import threading
 
 import pytest
 from certificates import Authority, to_pkcs12
-from cluster_fixtures import clusters
 from confluent_kafka.admin import (AclBinding, AclOperation, AclPermissionType, AdminClient,
                                    ResourcePatternType, ResourceType, ScramCredentialInfo,
                                    ScramMechanism, UserScramCredentialUpsertion)
@@ -150,19 +149,17 @@ def test_what_is_no_broker_is_said_to_be_none():
 
 
 @pytest.fixture(name="asks", scope="module")
-def _asks(tmp_path_factory, request):
-    """Starts a node that requires a password. Yields librdkafka settings that log in to it."""
-    made = clusters(tmp_path_factory.mktemp("sasl"), lambda: request.session.testsfailed)
-    cluster = next(made)(0, **{
+def _asks(make_shared):
+    """Starts a node that requires a password. Returns librdkafka settings that log in to it."""
+    cluster = make_shared(0, **{
         "listener.security.protocol.map": "SSL:SASL_SSL,CONTROLLER:SSL",
         "allow.everyone.if.no.acl.found": "true",
         "sasl.enabled.mechanisms": "PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
         "listener.name.ssl.plain.sasl.jaas.config": f'{MODULE} required user_bob="{PASSWORD}";'})
     cluster.run("--secure", "up", 1)
-    yield {"bootstrap.servers": cluster.address(1), "security.protocol": "SASL_SSL",
-           "ssl.ca.location": str(cluster.dir / "certificates" / "authority.pem"),
-           "sasl.mechanism": "PLAIN", "sasl.username": "bob", "sasl.password": PASSWORD}
-    next(made, None)
+    return {"bootstrap.servers": cluster.address(1), "security.protocol": "SASL_SSL",
+            "ssl.ca.location": str(cluster.dir / "certificates" / "authority.pem"),
+            "sasl.mechanism": "PLAIN", "sasl.username": "bob", "sasl.password": PASSWORD}
 
 
 @pytest.mark.parametrize("mechanism", ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512"])

@@ -7,7 +7,6 @@ import time
 import pytest
 
 from certificates import Authority
-from cluster_fixtures import clusters
 from commands import BINARY
 from tokens import Issuer
 
@@ -17,17 +16,15 @@ TIME_MS = 1700000000000
 
 
 @pytest.fixture(scope="module")
-def node(request, tmp_path_factory):
+def node(make_shared):
     """One node. Its second port takes passwords without TLS."""
-    made = clusters(tmp_path_factory.mktemp("input"), lambda: request.session.testsfailed)
-    cluster = next(made)(0, sasl_enabled_mechanisms="PLAIN")
+    cluster = make_shared(0, sasl_enabled_mechanisms="PLAIN")
     cluster.settings["listener.name.sasl_plaintext.plain.sasl.jaas.config"] = (
         MODULE + r' required user_ann="p " user_kcat="a\\\\b\\\\user";')
     cluster.settings["listeners"] = (
         f"PLAINTEXT://127.0.0.1:{cluster.port},SASL_PLAINTEXT://127.0.0.1:{cluster.port + 10},"
         f"CONTROLLER://127.0.0.1:{cluster.port + 1000}")
-    yield cluster.up(1)
-    next(made, None)
+    return cluster.up(1)
 
 
 def run(*words, stdin=""):

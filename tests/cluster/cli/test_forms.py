@@ -9,7 +9,6 @@ import subprocess
 import pytest
 
 from certificates import Authority
-from cluster_fixtures import clusters
 from commands import BINARY
 from millrace_cluster import ROOT, until
 
@@ -266,10 +265,8 @@ class World:
 
 
 @pytest.fixture(scope="module")
-def world(request, tmp_path_factory):
-    made = clusters(tmp_path_factory.mktemp("nodes"), lambda: request.session.testsfailed)
-    yield World(next(made), tmp_path_factory.mktemp("forms"))
-    next(made, None)
+def world(make_shared, tmp_path_factory):
+    return World(make_shared, tmp_path_factory.mktemp("forms"))
 
 
 def test_each_input_in_the_help_has_a_row():

@@ -4,7 +4,6 @@ import ssl
 import pytest
 from confluent_kafka import Consumer
 
-from cluster_fixtures import clusters
 from members import MODERN
 from messages import ask
 from millrace_cluster import until
@@ -24,8 +23,7 @@ class World:
 
     def __init__(self, cluster):
         self.cluster = cluster
-        cluster.run("--secure", "up", 3)
-        cluster.up(3)
+        cluster.up(3, secure=True)
 
     def certificate(self, name):
         return str(self.cluster.dir / "certificates" / f"{name}.pem")
@@ -77,11 +75,8 @@ class World:
 
 
 @pytest.fixture(scope="module")
-def world(request, tmp_path_factory):
-    made = clusters(tmp_path_factory.mktemp("expressions"), lambda: request.session.testsfailed)
-    yield World(next(made)(0, group_consumer_assignment_interval_ms="0"))
-    for _ in made:
-        pass
+def world(make_shared):
+    return World(make_shared(0, group_consumer_assignment_interval_ms="0"))
 
 
 def test_a_consumer_gets_the_topics_that_it_may_describe(world):

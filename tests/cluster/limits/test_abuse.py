@@ -10,7 +10,7 @@ import pytest
 
 from load import Load, check_history, read_all
 from messages import APIS, encode
-from millrace_cluster import SLOWER
+from millrace_cluster import SLOWER, until
 from raw import api, groups, wire
 from raw.records import batch
 
@@ -227,10 +227,7 @@ def test_five_hundred_connections_come_and_go(target):
         if index % 3 == 0:  # RST instead of FIN
             conn.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         conn.close()
-    deadline = time.monotonic() + 10 * SLOWER
-    while descriptors(pid) > before + 20 and time.monotonic() < deadline:
-        time.sleep(0.05)
-    assert descriptors(pid) <= before + 20, "closed connections keep no descriptor"
+    until(lambda: descriptors(pid) <= before + 20, 10, "the release of their descriptors")
 
 
 def test_large_frames_that_never_end_take_no_memory_until_they_come(target):

@@ -202,7 +202,7 @@ def test_a_bundle_has_no_secrets_and_no_records(make_cluster, tmp_path):
 
 def test_causes_need_the_right_to_describe_the_cluster(make_cluster, tmp_path, monkeypatch):
     cluster = make_cluster(0, create_users="SCRAM-SHA-512=[name=alice,password=secret]")
-    cluster.run("--secure", "up", 3)
+    cluster.up(3, secure=True)
     admin = ["-F", next(cluster.dir.rglob("admin.properties"))]
     alice = ["--user", "alice", "--ca", next(cluster.dir.rglob("authority.pem"))]
     monkeypatch.setenv("MILLRACE_PASSWORD", "secret")

@@ -270,7 +270,7 @@ def test_a_drain_tells_what_stops_it(shared):
 
 def test_nodes_with_certificates_and_acls_share_their_events(make_cluster):
     cluster = make_cluster(0)
-    cluster.run("--secure", "up", 3)
+    cluster.up(3, secure=True)
     admin = ["-F", next(cluster.dir.rglob("admin.properties"))]
     assert run(cluster, "topic", "create", "closed", *admin, node=2).returncode == 0
     assert [e["principal"] for e in events(cluster, "-k", "topic", *admin, node=1)] == [

@@ -16,13 +16,9 @@ SEGMENT = 1 << 20
 
 
 @pytest.fixture(scope="module")
-def nodes(tmp_path_factory):
-    from cluster_fixtures import clusters
-    made = clusters(tmp_path_factory.mktemp("retention"), lambda: True)
-    yield next(made)(3, log_retention_check_interval_ms=200,
-                     replica_high_watermark_checkpoint_interval_ms=200)
-    for _ in made:
-        pass
+def nodes(make_shared):
+    return make_shared(3, log_retention_check_interval_ms=200,
+                       replica_high_watermark_checkpoint_interval_ms=200)
 
 
 def fill(cluster, topic, megabytes, timestamp=None):

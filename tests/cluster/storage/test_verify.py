@@ -228,8 +228,7 @@ def test_a_topic_that_is_deleted_meanwhile_is_waited_for_only_once(make_cluster)
 
 def test_with_acls_nodes_compare_and_clients_need_rights(make_cluster):
     cluster = make_cluster(0, authorizer_class_name=AUTHORIZER, log_scrub_interval_ms=500)
-    cluster.run("--secure", "up", 3)
-    cluster.up(3)
+    cluster.up(3, secure=True)
     folder = cluster.dir / "certificates"
 
     def run(name, *words):
