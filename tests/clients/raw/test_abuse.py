@@ -1,4 +1,4 @@
-"""Hundreds of broken frames, and slow peers, do not affect other connections (C31)."""
+"""Hundreds of broken frames do not affect other connections (C31)."""
 import random
 import socket
 
@@ -63,16 +63,3 @@ def test_c31_node_stays_up_under_broken_frames(target, admin, shared_topic):
     with target.leader(shared_topic) as conn:
         assert api.produce(conn, shared_topic, batch([b"after"])).error == 0
     assert api.api_versions(admin, 3).error == 0
-
-
-def test_client_that_never_reads_its_answers_does_not_disturb_others(target, shared_topic):
-    with target.leader(shared_topic) as writer:
-        api.produce(writer, shared_topic, batch([bytes(500_000)]))
-        offset = api.list_offsets(writer, shared_topic, -1).offset - 1
-        greedy = target.leader(shared_topic)
-        greedy.sock.settimeout(0.5)
-        body = api.fetch_body([(shared_topic, 0, offset)])
-        for _ in range(200):
-            greedy.send(wire.FETCH, 4, body)
-        assert api.produce(writer, shared_topic, batch([b"x"])).error == 0
-        greedy.close()

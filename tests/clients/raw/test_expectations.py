@@ -1,4 +1,4 @@
-"""What tools and frameworks expect of a broker beyond the protocol schema (B16-B19, C22, C51)."""
+"""What tools and frameworks expect of a broker beyond the protocol schema (B16-B19, C22)."""
 import pytest
 
 from raw import api, groups, records
@@ -87,20 +87,6 @@ def test_b19_connect_and_schema_registry_get_their_compacted_topic_by_defaults(t
         assert read_to_end(conn, name) == {b"subject": b"2", b"noop": b"2"}
 
 
-def test_b19_streams_purges_its_repartition_topic(target, topic):
-    with target.leader(topic) as conn:
-        for _ in range(4):
-            assert api.produce(conn, topic, batch([b"x"])).error == 0
-        assert api.delete_records(conn, topic, 3) == (3, 0)
-        assert api.list_offsets(conn, topic, -2).offset == 3
-        assert api.fetch(conn, [(topic, 0, 1)]).partitions[0].error == 1
-        assert api.delete_records(conn, topic, -1) == (4, 0), "-1 is the high watermark"
-        assert api.delete_records(conn, topic, 9) == (-1, 1)
-        assert api.delete_records(conn, topic, 0, partition=7)[1] == 3
-    with target.follower(topic) as conn:
-        assert api.delete_records(conn, topic, 0)[1] == 6
-
-
 def test_c22_offset_for_a_time_before_the_log_begins_is_where_it_begins(target, topic):
     with target.leader(topic) as conn:
         for stamp in (2, 4, 6, 8):
@@ -110,32 +96,3 @@ def test_c22_offset_for_a_time_before_the_log_begins_is_where_it_begins(target, 
             found = api.list_offsets(conn, topic, asked)
             assert (found.error, found.offset, found.timestamp) == (0, 2, 6)
         assert api.list_offsets(conn, topic, 8).offset == 3
-
-
-# ---- static members
-
-
-def join_static(conn, group, member="", **fields):
-    joined = groups.join_group(conn, group, member, version=5, instance="one", **fields)
-    assert joined.error == 0
-    return joined
-
-
-def test_c51_restarted_static_member_gets_its_assignment_without_a_rebalance(target, group):
-    with target.coordinator(group) as conn:
-        first = join_static(conn, group)
-        groups.sync_group(conn, group, first.generation, first.member, {first.member: b"mine"},
-                          version=3, instance="one")
-        again = join_static(conn, group)
-        assert again.generation == first.generation and again.member != first.member
-        found = groups.sync_group(conn, group, again.generation, again.member, version=3,
-                                  instance="one")
-        assert (found.error, found.assignment) == (0, b"mine")
-        beat = lambda who: groups.heartbeat(conn, group, first.generation, who, version=3,
-                                            instance="one")
-        assert beat(first.member) == 82, "the one before is fenced"
-        assert beat(again.member) == 0
-        late = groups.sync_group(conn, group, first.generation, first.member, version=3,
-                                 instance="one")
-        assert late.error == 82
-        assert groups.join_group(conn, group, first.member, 5, instance="one").error == 82

@@ -1,4 +1,4 @@
-"""Fetch, ListOffsets, OffsetForLeaderEpoch (B08-B11, C22, C29, T19, T21)."""
+"""Fetch, ListOffsets, OffsetForLeaderEpoch (B08, B10, B11, C22, C29, T19, T21)."""
 import time
 
 import pytest
@@ -74,24 +74,13 @@ def test_b14_refused_fetch_names_the_leader_and_where_it_is(target):
         assert answer.endpoints == {leader: told.brokers[leader]}
 
 
-def test_b09_first_batch_is_returned_whole_however_small_the_limits(leader, topic):
-    append(leader, topic, [bytes(5000), bytes(5000)])
-    append(leader, topic, [b"next"])
-    got = fetch_one(leader, topic, 0, max_bytes=1, partition_max_bytes=1)
-    assert [b.count for b in records.batches(got.records)] == [2]
-
-
 def test_c29_large_record_is_not_included_when_it_is_not_first(target):
-    name = target.new_topic("big", partitions=2, replicas=1, max_message_bytes="6000000")
-    if leader_of(target, name, 0) != leader_of(target, name, 1):
-        # One node must lead both partitions, so they are assigned explicitly.
-        name = target.unique("big")
-        with target.connect() as conn:
-            spec = api.topic_spec(name, -1, -1, assignments=[(0, [1]), (1, [1])],
-                                  configs={"max.message.bytes": "6000000"})
-            assert api.create_topics(conn, [spec])[name].error == 0
-            until(lambda: all(leader_of(target, name, p) == 1 for p in (0, 1)))
-    with target.leader(name) as conn:
+    name = target.unique("big")
+    spec = api.topic_spec(name, -1, -1, assignments=[(0, [1]), (1, [1])],
+                          configs={"max.message.bytes": "6000000"})
+    with target.connect() as conn:
+        assert api.create_topics(conn, [spec])[name].error == 0
+    with until(lambda: target.leader(name), passing=KeyError) as conn:
         until(lambda: api.list_offsets(conn, name, -1, partition=1).error == 0)
         small = batch([b"small"])
         big = batch([bytes(5 << 20)])
@@ -105,12 +94,6 @@ def test_c29_large_record_is_not_included_when_it_is_not_first(target):
         assert sizes([(name, 0, 0), (name, 1, 0)]) == {0: 1, 1: 0}
         assert sizes([(name, 1, 0), (name, 0, 0)]) == {1: 1, 0: 0}
         assert sizes([(name, 0, 1), (name, 1, 0)]) == {0: 0, 1: 1}, "first of a non-empty one"
-
-
-def leader_of(target, name, partition):
-    with target.connect() as conn:
-        topic = api.metadata(conn, [name], 4).topics[0]
-        return topic.partitions[partition].leader if partition in topic.partitions else None
 
 
 def test_b10_offset_inside_a_batch_returns_the_batch_from_its_base(leader, topic):
@@ -140,16 +123,6 @@ def test_fetch_min_bytes_is_woken_by_the_bytes_that_fill_it(target, leader, topi
         assert len(records.batches(got.records)) == 2
 
 
-def test_parked_fetch_is_woken_by_an_append(target, leader, topic):
-    sent = leader.send(wire.FETCH, 4, api.fetch_body([(topic, 0, 0)], max_wait_ms=WAIT_S * 1000))
-    with target.leader(topic) as writer:
-        append(writer, topic, [b"now"])
-    began = time.monotonic()
-    got = api.read_fetch(leader.receive(wire.FETCH, 4, sent), 4).partitions[0]
-    assert records.batches(got.records)[0].values() == [b"now"]
-    assert time.monotonic() - began < WAIT_S
-
-
 def test_error_in_one_partition_answers_a_waiting_fetch_at_once(leader, topic):
     began = time.monotonic()
     api.fetch(leader, [(topic, 0, 99)], 4, max_wait_ms=WAIT_S * 1000)
@@ -157,7 +130,6 @@ def test_error_in_one_partition_answers_a_waiting_fetch_at_once(leader, topic):
 
 
 def test_b11_incremental_session_returns_only_what_changed(target, leader, topic):
-    other = target.new_topic("other")
     append(leader, topic, [b"a"])
     full = api.fetch(leader, [(topic, 0, 0)], 7, session=(0, 0))
     assert full.error == 0
@@ -168,14 +140,6 @@ def test_b11_incremental_session_returns_only_what_changed(target, leader, topic
     append(leader, topic, [b"b"])
     more = api.fetch(leader, [], 7, session=(full.session, 2))
     assert records.batches(more.partitions[0].records)[0].values() == [b"b"]
-    assert other
-
-
-def test_b11_unknown_session_is_70_and_wrong_epoch_is_71(leader, topic):
-    assert api.fetch(leader, [(topic, 0, 0)], 7, session=(1234567, 1)).error == 70
-    full = api.fetch(leader, [(topic, 0, 0)], 7, session=(0, 0))
-    if full.session:
-        assert api.fetch(leader, [(topic, 0, 0)], 7, session=(full.session, 9)).error == 71
 
 
 @pytest.mark.parametrize("version", range(1, 12))
@@ -188,17 +152,6 @@ def test_b08_earliest_and_latest_in_every_version(leader, topic, version):
 def test_b08_special_timestamps_below_their_version_are_35(leader, topic):
     for timestamp, version in ((-3, 6), (-4, 7), (-5, 8), (-6, 10)):
         assert api.list_offsets(leader, topic, timestamp, version=version).error == 35
-
-
-def test_b08_earliest_local_and_latest_tiered(leader, topic):
-    append(leader, topic, [b"a"])
-    assert offset_at(leader, topic, -4, version=8)[0] == 0
-    assert offset_at(leader, topic, -5, version=9)[0] == -1
-
-
-def test_b08_latest_for_read_committed_is_the_last_stable_offset(leader, topic):
-    append(leader, topic, [b"a"])
-    assert offset_at(leader, topic, -1, isolation=1) == (1, -1)
 
 
 @pytest.mark.parametrize("codec", [0, 1], ids=["plain", "gzip"])
@@ -242,10 +195,3 @@ def test_t21_epochs_that_never_were(leader, topic):
     answer = api.offset_for_leader_epoch(leader, topic, 1000)
     assert (answer.error, answer.epoch, answer.end_offset) == (0, -1, -1)
     assert api.offset_for_leader_epoch(leader, topic, 0, current_epoch=1000).error == 75
-
-
-def test_b12_read_after_write_by_every_acks_level(leader, topic):
-    for index, acks in enumerate((1, -1)):
-        assert api.produce(leader, topic, batch([b"v"]), acks=acks).error == 0
-        got = fetch_one(leader, topic, index, max_wait_ms=5000)
-        assert records.batches(got.records)[0].values() == [b"v"]

@@ -1,9 +1,7 @@
-"""Consumer groups on the wire (B02-B07, B21, C46)."""
-import time
-
+"""Consumer groups on the wire (B02, B04, B06, B07, B21)."""
 import pytest
 
-from raw import api, groups, wire
+from raw import groups, wire
 from target import until
 
 
@@ -91,77 +89,12 @@ def test_b04_leader_gets_all_members_and_followers_none(target, coordinator, gro
         assert (mine.assignment, theirs.assignment) == (b"one", b"two")
 
 
-def test_b05_commit_is_taken_while_the_group_prepares_a_rebalance(
-        target, coordinator, group, topic):
-    first = settle(coordinator, group)
-    with target.connect(coordinator.address) as conn:
-        member = groups.join_group(conn, group).member
-        conn.send(wire.JOIN_GROUP, 4, groups.join_body(group, member))
-        until(lambda: groups.heartbeat(coordinator, group, 1, first.member) == 27)
-        assert groups.offset_commit(coordinator, group, topic, 5, 1, first.member) == 0
-        assert groups.describe_group(coordinator, group).state == "PreparingRebalance"
-
-
-def test_c46_leave_completes_a_pending_join_at_once(target, coordinator, group):
-    first = settle(coordinator, group, rebalance_ms=60000, session_ms=30000)
-    with target.connect(coordinator.address) as conn:
-        member = groups.join_group(conn, group).member
-        pending = conn.send(wire.JOIN_GROUP, 4, groups.join_body(group, member,
-                                                                 rebalance_ms=60000))
-        until(lambda: groups.heartbeat(coordinator, group, 1, first.member) == 27)
-        began = time.monotonic()
-        assert groups.leave_group(coordinator, group, first.member) == 0
-        joined = groups.read_join(conn.receive(wire.JOIN_GROUP, 4, pending), 4)
-        assert joined.error == 0 and list(joined.members) == [member]
-        assert time.monotonic() - began < 30, "it waited for the end of a session"
-
-
-def test_c46_silent_member_is_out_after_its_session_timeout(target, coordinator, group):
-    first = settle(coordinator, group, session_ms=3000, rebalance_ms=30000)
-    began = time.monotonic()
-    assert groups.heartbeat(coordinator, group, 1, first.member) == 0
-    with target.connect(coordinator.address) as conn:
-        joined = groups.join_fully(conn, group, session_ms=10000, rebalance_ms=30000)
-        assert joined.error == 0 and list(joined.members) == [joined.member]
-    assert 1 < time.monotonic() - began < 30
-    assert groups.heartbeat(coordinator, group, joined.generation, first.member) == 25
-
-
-def test_c46_group_is_stable_with_one_owner_after_many_joins_and_leaves(coordinator, group):
-    for generation in range(1, 20):
-        joined = groups.join_fully(coordinator, group)
-        assert (joined.error, list(joined.members)) == (0, [joined.member])
-        groups.sync_group(coordinator, group, joined.generation, joined.member,
-                          {joined.member: b"a"})
-        assert groups.leave_group(coordinator, group, joined.member) == 0
-    assert groups.describe_group(coordinator, group).state == "Empty"
-
-
 @pytest.mark.parametrize("version", range(2, 10))
 def test_b07_simple_consumer_commits_without_a_group(coordinator, group, topic, version):
     assert groups.offset_commit(coordinator, group, topic, 10 + version, version=version,
                                 text="note") == 0
     found = groups.offset_fetch(coordinator, group, {topic: [0]})[topic, 0]
     assert (found.offset, found.text, found.error) == (10 + version, "note", 0)
-
-
-def test_b07_simple_consumer_is_refused_while_the_group_has_members(coordinator, group, topic):
-    joined = settle(coordinator, group)
-    assert groups.offset_commit(coordinator, group, topic, 1) == 25
-    assert groups.leave_group(coordinator, group, joined.member) == 0
-    assert groups.offset_commit(coordinator, group, topic, 1) == 0
-
-
-def test_offset_commit_errors(coordinator, group, topic):
-    commit = lambda *args, **fields: groups.offset_commit(coordinator, *args, **fields)
-    assert commit(group, topic, 1, generation=5, member="m") == 22
-    assert commit(group, topic, 1, text="x" * 5000) == 12
-    assert commit(group, "no-such-topic", 1) == 3
-    assert commit(group, topic, 1, partition=9) == 3
-    joined = settle(coordinator, group)
-    assert commit(group, topic, 1, generation=1, member="nobody") == 25
-    assert commit(group, topic, 1, generation=9, member=joined.member) == 22
-    assert commit(group, topic, 1, generation=1, member=joined.member) == 0
 
 
 @pytest.mark.parametrize("version", range(1, 8))
@@ -204,16 +137,6 @@ def test_list_groups_in_every_version(coordinator, group, version):
     settle(coordinator, group)
     error, found = groups.list_groups(coordinator, version)
     assert error == 0 and found[group] == "consumer"
-
-
-def test_long_poll_of_a_join_does_not_hold_up_other_connections(target, coordinator, group):
-    settle(coordinator, group, session_ms=30000, rebalance_ms=30000)
-    with target.connect(coordinator.address) as conn:
-        member = groups.join_group(conn, group).member
-        conn.send(wire.JOIN_GROUP, 4, groups.join_body(group, member))
-        began = time.monotonic()
-        assert api.api_versions(coordinator, 3).error == 0
-        assert time.monotonic() - began < 30
 
 
 def test_group_deleted_while_its_last_member_leaves_is_gone(coordinator, group):

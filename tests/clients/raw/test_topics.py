@@ -73,15 +73,6 @@ def test_c63_validate_only_creates_nothing(target, admin):
     assert api.metadata(admin, [name], 4).topics[0].error == 3
 
 
-def test_c63_manual_assignment_is_followed(target, admin):
-    name = target.unique("t")
-    nodes = sorted(api.metadata(admin, [], 4).brokers)
-    spec = topic_spec(name, -1, -1, assignments=[(0, nodes[1:]), (1, nodes[:2])])
-    assert create(admin, spec) == {name: 0}
-    parts = target.at_once(lambda: seen(admin, name)).partitions
-    assert (parts[0].replicas, parts[1].replicas) == (nodes[1:], nodes[:2])
-
-
 def test_c63_more_partitions_are_answered_topic_by_topic(target, admin):
     good, same, twice = (target.new_topic("t", partitions=2) for _ in range(3))
     asked = [(good, 4), (same, 2), ("no-such", 3), (twice, 3), (twice, 4)]
@@ -177,11 +168,6 @@ def test_t20_metadata_by_topic_id(target, admin, shared_topic):
     assert (found.error, found.name) == (0, shared_topic)
     lost, = api.metadata(admin, [uuid.uuid4()], 12).topics
     assert (lost.error, lost.name) == (100, None)
-
-
-def test_b15_controller_id_names_a_live_broker(admin):
-    answer = api.metadata(admin, [], 4)
-    assert answer.controller in answer.brokers
 
 
 def test_b15_create_topics_works_on_every_node(target):

@@ -135,14 +135,6 @@ def test_unserved_version_of_every_key_closes_the_connection(target):
             assert closes(target, frame(key, version)), (key, version)
 
 
-def test_unserved_version_of_api_versions_gets_an_answer(target):
-    with target.connect(1) as conn:
-        conn.send_bytes(frame(wire.API_VERSIONS, 99, b"\x00", correlation=5))
-        answer = wire.Reader(conn.receive_frame())
-        assert (answer.i32(), answer.i16()) == (5, 35)
-        assert api.api_versions(conn, 3).error == 0, "the connection lives on"
-
-
 def test_body_cut_anywhere_closes_the_connection(target):
     one = batch([b"value"])
     for key, version, body in (

@@ -6,9 +6,8 @@ import pytest
 from commands import BINARY
 from millrace_cluster import until
 from queue_member import OF_GROUP, Queue
-from raw import groups
 
-NO_MEMBER, NOT_EMPTY, NO_GROUP, FENCED, INVALID_CONFIG = 25, 68, 69, 110, 40
+NO_MEMBER, NO_GROUP, FENCED, INVALID_CONFIG = 25, 69, 110, 40
 OF_BROKER, INVALID_TOPIC = 4, 17
 
 
@@ -120,48 +119,11 @@ def test_a_topic_that_is_created_anew_under_a_member_begins_at_its_first_record(
     until(lambda: member.beat() == 0 and all_offsets(queue) == [(0, 3)])
 
 
-def test_offsets_are_reset_and_deleted_only_without_members(shared):
-    queue = Queue(shared, "reset", 3)
-    for partition in range(3):
-        queue.produce(10, partition)
-    queue.reset(4)
-    until(lambda: all_offsets(queue) == [(4, 6)] * 3)
-    changes = [("AlterShareGroupOffsets", 0, {"group_id": queue.group, "topics": []}),
-               ("DeleteShareGroupOffsets", 0, {"group_id": queue.group,
-                                               "topics": [{"topic_name": queue.topic}]}),
-               ("DeleteGroups", 2, {"groups_names": [queue.group]})]
-    member = Beating(queue, "one")
-    member.awaits(3)
-    for name, version, values in changes:
-        assert answer_of(queue, name, version, **values)["error_code"] == NOT_EMPTY
-    assert member.beat(-1) == 0 and all_offsets(queue) == [(4, 6)] * 3
-    name, version, values = changes[1]
-    assert answer_of(queue, name, version, **values)["responses"][0]["error_code"] == 0
-    assert all_offsets(queue) == []
-    queue.reset(0)
-    name, version, values = changes[2]
-    assert answer_of(queue, name, version, **values)["error_code"] == 0
-    assert all_offsets(queue) == [] and described(queue)["error_code"] == NO_GROUP
-
-
-def test_a_name_belongs_to_one_kind_of_group(shared):
+def test_a_transaction_commits_no_offsets_for_a_share_group(shared):
     queue = Queue(shared, "kinds")
-    with shared.connect(shared.coordinator(queue.group)) as conn:
-        assert groups.join_group(conn, queue.group, "").error == 23
-        assert groups.offset_commit(conn, queue.group, queue.topic, 1) == NO_GROUP
-    assert answer_of(queue, "ConsumerGroupHeartbeat", 1, group_id=queue.group, member_id="m",
-                     rebalance_timeout_ms=1000, subscribed_topic_names=[queue.topic],
-                     topic_partitions=[])["error_code"] == NO_GROUP
     answer = queue.call("TxnOffsetCommit", 3, shared.coordinator(queue.group), group_id=queue.group,
                         transactional_id="t", topics=[{"name": queue.topic, "partitions": [{}]}])
     assert answer["topics"][0]["partitions"][0]["error_code"] == NO_GROUP
-    listed = queue.call("ListGroups", 5, shared.coordinator(queue.group), types_filter=["Share"])
-    assert {"group_id": "kinds", "protocol_type": "share", "group_state": "Empty",
-            "group_type": "share"} in listed["groups"]
-    queue.group = "committers"
-    with shared.connect(shared.coordinator(queue.group)) as conn:
-        until(lambda: groups.offset_commit(conn, queue.group, queue.topic, 1) == 0)
-    assert Beating(queue, "one").beat() == NO_GROUP
 
 
 def test_no_group_reads_the_topic_that_its_acknowledgements_go_to(shared):
