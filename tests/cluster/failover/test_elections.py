@@ -1,4 +1,8 @@
-"""After crashes and lost disks, the most complete log leads."""
+"""After crashes and lost disks, the most complete log leads.
+
+unit_coord_elect_by_logs and sim_files have the combinations of damage and order. These cases show
+that real nodes report their logs, keep the signs of a loss, and obey an unclean election.
+"""
 import os
 import shutil
 import signal
@@ -65,64 +69,6 @@ def create_on(cluster, topic, replicas, **configs):
     with cluster.connect(cluster.live()[0]) as conn:
         assert api.create_topics(conn, [spec])[topic].error == 0
     cluster.await_isr(topic, len(replicas))
-
-
-def test_a_bad_bit_in_the_newest_records_of_any_copy_costs_nothing(make_cluster):
-    cluster = make_cluster(3, **RARE_CHECKPOINTS)
-    topics = {n: cluster.create_topic(f"t{n}", PARTITIONS, min_insync_replicas="2")
-              for n in cluster.ids()}
-    for topic in topics.values():
-        write(cluster, topic, range(300))
-    kill_all(cluster)
-    for node, topic in topics.items():
-        for partition in range(PARTITIONS):
-            flip_a_bit(cluster.data(node) / f"{topic}-{partition}")
-    cluster.up_again()
-    for topic in topics.values():
-        cluster.await_isr(topic, 3)
-        expect(cluster, topic, 300)
-
-
-@pytest.mark.parametrize("least", ["1", "2"])
-def test_any_two_of_three_bring_every_partition_back(cluster, least):
-    topic = cluster.create_topic("t", PARTITIONS, min_insync_replicas=least)
-    for turn, missing in enumerate(cluster.ids()):
-        write(cluster, topic, range(50 * turn, 50 * turn + 50))
-        kill_all(cluster)
-        start(cluster, *(n for n in cluster.ids() if n != missing))
-        expect(cluster, topic, 50 * turn + 50)
-        cluster.start(missing)
-        cluster.await_isr(topic, 3)
-
-
-def test_a_node_that_returns_empty_holds_nothing_up(cluster):
-    topic = cluster.create_topic("t", PARTITIONS, min_insync_replicas="2")
-    write(cluster, topic, range(100))
-    kill_all(cluster)
-    empty(cluster, 3)
-    cluster.up_again()
-    cluster.await_isr(topic, 3)
-    expect(cluster, topic, 100)
-
-
-def test_an_old_copy_of_the_logs_does_not_lead(make_cluster):
-    cluster = make_cluster(3, **RARE_CHECKPOINTS)
-    topics = {n: cluster.create_topic(f"t{n}", PARTITIONS, min_insync_replicas="2")
-              for n in cluster.ids()}
-    for node, topic in topics.items():
-        write(cluster, topic, range(100))
-        for folder in cluster.data(node).glob(f"{topic}-*"):
-            shutil.copytree(folder, cluster.dir / "old" / folder.name)
-        write(cluster, topic, range(100, 300))
-    kill_all(cluster)
-    for node, topic in topics.items():
-        for folder in list(cluster.data(node).glob(f"{topic}-*")):
-            shutil.rmtree(folder)
-            shutil.move(cluster.dir / "old" / folder.name, folder)
-    cluster.up_again()
-    for topic in topics.values():
-        cluster.await_isr(topic, 3)
-        expect(cluster, topic, 300)
 
 
 def test_a_partition_says_for_which_node_it_waits(make_cluster):

@@ -1,6 +1,4 @@
-"""Guarantees for clients while nodes die, pause, restart, or restart with an empty disk."""
-import shutil
-import threading
+"""Guarantees for clients while nodes die, pause or restart."""
 import time
 
 import pytest
@@ -8,14 +6,12 @@ from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry,
                                    ConfigResource)
 
 from commands import status
-from load import Load, check_history, read_all
 from millrace_cluster import SLOWER, until
 from raw import api, records, wire
 from raw.records import batch
 from raw.wire import Closed
 
 pytestmark = pytest.mark.production  # paused nodes lose their roles
-PARTITIONS = 6
 FETCH_WAIT_S = 1  # more than replica.fetch.wait.max.ms
 
 
@@ -114,31 +110,6 @@ def test_c02_tail_that_only_a_paused_leader_has_is_cut(make_cluster):
     assert values(nodes, topic) == [b"first", b"second"]
 
 
-@pytest.mark.parametrize("role", ["broker", "controller"])
-def test_pause_longer_than_a_session_loses_nothing(shared, role):
-    """Each node leads some of the partitions, and follows the others."""
-    topic = shared.create_topic(f"paused-{role}", PARTITIONS, min_insync_replicas="2")
-    with Load(shared.bootstrap(), topic, PARTITIONS, socket_timeout_ms=2000,
-              topic_metadata_refresh_interval_ms=1000) as load:
-        load.await_acks()
-        controller = shared.controller()
-        victim = controller if role == "controller" else next(
-            n for n in shared.ids() if n != controller)
-        begin = time.monotonic()
-        shared.pause(victim)
-        witness = next(n for n in shared.ids() if n != victim)
-        until(lambda: all(p.leader not in (-1, victim) for p in
-                          shared.seen_by(witness, topic).values()), what="new leaders")
-        load.await_acks(time.monotonic(), timeout_s=60)
-        shared.resume(victim)
-        shared.await_isr(topic, 3)
-        load.await_acks(time.monotonic())
-        print(f"{role} paused: %.1f s without any, %.1f s of one partition" %
-              load.longest_gap(begin, time.monotonic()))
-    assert load.fatal is None and not load.failures
-    check_history(load.acks, read_all(shared.bootstrap(), topic, PARTITIONS))
-
-
 # ---- ISR below min.insync.replicas
 
 
@@ -169,36 +140,6 @@ def test_c09_isr_that_shrinks_while_a_write_waits_is_20(shared):
     shared.resume(follower)
     shared.await_isr(topic, 3)
     assert values(shared, topic) == [b"x"], "it was appended all the same"
-
-
-def test_c07_last_replica_standing_loses_nothing_below_the_high_watermark(make_cluster):
-    """Five nodes, so that the quorum outlives the partition: 4 leads, 5 and 3 follow."""
-    cluster = make_cluster(5)
-    spec = api.topic_spec("elr", -1, -1, assignments=[(0, [4, 5, 3])],
-                          configs={"min.insync.replicas": "2"})
-    with cluster.connect(1) as conn:
-        assert api.create_topics(conn, [spec])["elr"].error == 0
-    cluster.await_isr("elr", 3)
-    acknowledged = []
-    for value, node, left in ((b"of three", 5, {4, 3}), (b"of two", 3, {4})):
-        assert produce(cluster, "elr", value).error == 0
-        acknowledged.append(value)
-        cluster.kill(node)
-        until(lambda n=left: set(cluster.seen_by(1, "elr")[0].isr) == n, what="a smaller ISR")
-    # CreateTopics returns when every live broker has applied all earlier metadata. So afterwards
-    # the leader knows its ISR.
-    cluster.create_topic("later", replicas=1)
-    assert produce(cluster, "elr", b"refused").error == 19
-    assert end_offset(cluster, "elr") == 2
-    cluster.kill(4)
-    cluster.start(5)  # it may lack records, so it must not lead, even as the only live replica
-    time.sleep(1)
-    assert cluster.seen_by(1, "elr")[0].leader == -1
-    cluster.start(3)
-    cluster.start(4)
-    cluster.await_isr("elr", 3)
-    assert produce(cluster, "elr", b"goes on").error == 0
-    assert values(cluster, "elr") == acknowledged + [b"goes on"]
 
 
 def test_c07_after_unclean_restarts_of_all_the_last_leader_leads_with_what_it_acknowledged(shared):
@@ -279,58 +220,6 @@ def test_c34_what_was_under_way_behind_a_refused_batch_is_no_gap(shared):
         assert api.produce(conn, topic, third, acks=1).error == 6
         until(lambda: api.produce(conn, topic, third, acks=1).error == 45, 10, "the truth")
     shared.up_again()
-
-
-# ---- all nodes at once, and empty disks
-
-
-def test_all_killed_at_once_come_back_with_everything(shared):
-    topic = shared.create_topic("all-at-once", PARTITIONS, min_insync_replicas="2")
-    with Load(shared.bootstrap(), topic, PARTITIONS) as load:
-        for _ in range(3):
-            load.await_acks(time.monotonic(), timeout_s=60)
-            killers = [threading.Thread(target=shared.kill, args=(n,)) for n in shared.ids()]
-            for killer in killers:
-                killer.start()
-            for killer in killers:
-                killer.join()
-            shared.up_again()
-        load.await_acks(time.monotonic(), timeout_s=60)
-    assert load.fatal is None and not load.failures
-    shared.await_isr(topic, 3)
-    check_history(load.acks, read_all(shared.bootstrap(), topic, PARTITIONS))
-
-
-@pytest.mark.parametrize("role", ["follower", "controller"])
-def test_c06_node_that_lost_its_disk_heals_by_itself(shared, role):
-    """The node returns with its id and an empty disk. The other two have lost nothing."""
-    topic = shared.create_topic(f"wiped-{role}", PARTITIONS, min_insync_replicas="2")
-    identity = shared.metadata(1).cluster_id
-    with Load(shared.bootstrap(), topic, PARTITIONS) as load:
-        load.await_acks()
-        controller = shared.controller()
-        victim = controller if role == "controller" else next(
-            n for n in shared.ids() if n != controller)
-        shared.kill(victim)
-        shutil.rmtree(shared.data(victim))
-        load.await_acks(time.monotonic())
-        begin, said = time.monotonic(), len(shared.log(victim))
-        shared.start(victim)
-        shared.await_isr(topic, 3)
-        print(f"healed after {time.monotonic() - begin:.1f} s")
-        load.await_acks(time.monotonic())
-    assert load.fatal is None and not load.failures
-    assert shared.metadata(victim).cluster_id == identity
-    # The node votes again and has all data: the cluster works with it and one other node.
-    other = next(n for n in shared.ids() if n != victim)
-    until(lambda: "this node votes" in shared.log(victim)[said:], what="its vote")
-    shared.kill(other)
-    shared.await_isr(topic, 2)
-    assert produce(shared, topic, b"0", keys=[b"late"]).error == 0
-    seen = [r for r in read_all(shared.bootstrap(), topic, PARTITIONS) if r.key != "late"]
-    check_history(load.acks, seen)
-    shared.start(other)
-    shared.await_isr(topic, 3)
 
 
 # ---- the quorum

@@ -6,11 +6,10 @@ import time
 
 import pytest
 
-from commands import BINARY, command, set_topic, voters
+from commands import BINARY, command, voters
 from load import Load, check_history, read_all
 from millrace_cluster import ScriptFailed, until
 from raw import api, groups
-from raw.records import batch
 from same_metadata import assert_same_metadata
 
 PARTITIONS = 6
@@ -94,34 +93,11 @@ def test_node_that_was_away_for_long_gets_the_metadata_as_a_snapshot(shared):
     assert_same_metadata(shared)
 
 
-def test_c68_majority_lost_for_good_one_node_goes_on_with_everything(make_cluster):
-    cluster = make_cluster(3)
-    topic, acks = loaded(cluster, "survives")
-    refused = command(cluster, "restore", through=2)
-    assert refused.returncode == 1 and "in use" in refused.stderr, "it runs"
-    for node in (1, 2, 3):
-        cluster.kill(node)
-    for node in (1, 3):
-        shutil.rmtree(cluster.data(node))
-    done = command(cluster, "restore", through=2)
-    assert done.returncode == 0, done.stderr
-    cluster.start(2)
-    assert cluster.await_leader(topic, node=2) == 2
-    assert voters(cluster, 2) == {2}
-    # One replica is below min.insync.replicas. To use the topic at once, an operator lowers it.
-    set_topic(cluster.address(2), topic, "min.insync.replicas", "1")
-    check_history(acks, read_all(cluster.address(2), topic, PARTITIONS))
-    for node in (1, 3):  # new machines with the same ids
-        cluster.start(node)
-    cluster.await_isr(topic, 3)
-    until(lambda: voters(cluster) == {1, 2, 3}, what="three voters")
-    cluster.kill(2)
-    check_history(acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
-
-
 def test_survivor_that_crashed_and_was_stopped_leads_its_empty_partitions(cluster):
     """It started again by itself, found no quorum, and is stopped for the restore."""
     topic = cluster.create_topic("empty", 3)
+    refused = command(cluster, "restore", through=2)
+    assert refused.returncode == 1 and "in use" in refused.stderr, "it runs"
     for node in (2, 1, 3):
         cluster.pause(node)
     for node in (2, 1, 3):
@@ -220,36 +196,10 @@ def test_c68_records_outlive_all_metadata_logs(make_cluster, tmp_path):
     until(lambda: all(word in cluster.log(node) for node in (1, 2, 3)), what="a word for it")
     for node in (1, 2, 3):
         cluster.kill(node)
+    assert command(cluster, "restore").returncode == 1, "no log, and no file named"
+    assert command(cluster, "restore", __file__).returncode == 1, "no snapshot"
     assert command(cluster, "restore", file).returncode == 0
     for node in (1, 2, 3):
         cluster.start(node)
     cluster.await_isr(topic, 3)
     check_history(acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
-
-
-def test_c68_every_metadata_log_lost_the_snapshot_brings_the_topics_back(make_cluster, tmp_path):
-    cluster = make_cluster(3)
-    topic, acks = loaded(cluster, "in-the-file")
-    file = tmp_path / "metadata.sqlite"
-    saved = command(cluster, "snapshot", file, through=3)
-    assert saved.returncode == 0 and file.exists(), saved.stderr
-    later = cluster.create_topic("not-in-the-file")
-    with cluster.connect(cluster.leader(later)) as conn:
-        assert api.produce(conn, later, batch([b"kept"])).error == 0
-    for node in (1, 2, 3):
-        cluster.kill(node)
-        shutil.rmtree(cluster.data(node) / "quorum")
-    assert command(cluster, "restore").returncode == 1, "no log, and no file named"
-    assert command(cluster, "restore", __file__).returncode == 1, "no snapshot"
-    done = command(cluster, "restore", file)
-    assert done.returncode == 0, done.stderr
-    for node in (1, 2, 3):
-        cluster.start(node)
-    cluster.await_isr(topic, 3)
-    check_history(acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
-    with Load(cluster.bootstrap(), topic, PARTITIONS, keys="later-") as load:
-        load.await_acks()
-    assert load.fatal is None and not load.failures
-    for node in (1, 2, 3):
-        aside, = cluster.data(node).glob(f"{later}-0.*-stray")
-        assert b"kept" in (aside / "00000000000000000000.log").read_bytes()

@@ -28,23 +28,27 @@ def produce(cluster, topic, value):
         return api.produce(conn, topic, batch([value])).error
 
 
-def test_c06_replaced_node_has_another_identity_and_is_filled_in_time(shared):
-    topic = shared.create_topic("replaced", PARTITIONS, min_insync_replicas="2")
+@pytest.mark.parametrize("role", ["follower", "controller"])
+def test_c06_replaced_node_has_another_identity_and_is_filled_in_time(shared, role):
+    topic = shared.create_topic(f"replaced-{role}", PARTITIONS, min_insync_replicas="2")
+    cluster_id, controller = shared.metadata(1).cluster_id, shared.controller()
+    node = controller if role == "controller" else controller % 3 + 1
     with Load(shared.bootstrap(), topic, PARTITIONS) as load:
         load.await_acks()
-        before = identity(shared, 2)
-        shared.kill(2)
-        shutil.rmtree(shared.data(2))
+        before = identity(shared, node)
+        shared.kill(node)
+        shutil.rmtree(shared.data(node))
         load.await_acks(time.monotonic())
-        begin, said = time.monotonic(), len(shared.log(2))
-        shared.start(2)
+        shared.mark()
+        shared.start(node)
         shared.await_isr(topic, 3, BOUND_S)
-        print(f"filled after {time.monotonic() - begin:.1f} s")
-        after = identity(shared, 2)
-        assert before[0] != after[0] and before[1] != after[1]
+        assert not set(before) & set(identity(shared, node))
+        assert shared.metadata(node).cluster_id == cluster_id
+        until(lambda: "this node votes" in shared.log(node), what="its vote")
+        shared.kill(node % 3 + 1)  # now the cluster needs its vote and its records
+        load.await_acks(time.monotonic())
     assert load.fatal is None and not load.failures
     check_history(load.acks, read_all(shared.bootstrap(), topic, PARTITIONS))
-    until(lambda: "this node votes" in shared.log(2)[said:], what="its vote")
 
 
 @pytest.mark.parametrize("named", [{}, {"cluster_id": "bWlsbHJhY2UtdGVzdHMtMg"}])
