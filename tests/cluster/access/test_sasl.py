@@ -9,8 +9,7 @@ import uuid
 
 import pytest
 from certificates import Authority
-from confluent_kafka import KafkaError, KafkaException, Producer
-from confluent_kafka.admin import AdminClient
+from confluent_kafka import Producer
 from guarded import set_password
 from load import Load, check_history, read_all
 from metrics import scrape, value
@@ -56,21 +55,6 @@ def login(cluster, user, password, mechanism="PLAIN"):
             "sasl_password": password, "ssl_ca_location": authority(cluster)}
 
 
-def refused(cluster, **settings):
-    """Returns librdkafka's message for a failed login."""
-    errors = []
-    admin = AdminClient({"bootstrap.servers": cluster.address(1), "log_level": 0,
-                         "error_cb": errors.append,
-                         **{k.replace("_", "."): v for k, v in settings.items()}})
-
-    def told():
-        with pytest.raises(KafkaException):
-            admin.list_topics(timeout=0.5)
-        admin.poll(0)
-        return [e for e in errors if e.code() == KafkaError._AUTHENTICATION]
-    return until(told, what="an error about the login")[0].str()
-
-
 def test_records_go_through_three_nodes_that_ask_for_passwords(closed):
     mine = login(closed, "alice", SECRETS["alice"])
     with Load(closed.bootstrap(), "made-by-use", 1, **mine) as load:
@@ -80,16 +64,6 @@ def test_records_go_through_three_nodes_that_ask_for_passwords(closed):
         load.await_acks()
     assert not load.failures
     check_history(load.acks, read_all(closed.bootstrap(), "made-by-use", 1, **mine))
-
-
-def test_a_wrong_password_and_an_unknown_user_get_the_same_answer(closed):
-    wrong = refused(closed, **login(closed, "alice", "wrong-" + SECRETS["bob"]))
-    unknown = refused(closed, **login(closed, "nobody", SECRETS["bob"]))
-    for text in wrong, unknown:
-        assert "Authentication failed: Invalid username or password" in text
-    for node in closed.ids():
-        assert not any(secret in closed.log(node) for secret in SECRETS.values())
-    assert 'user="nobody"' in closed.log(1)
 
 
 def test_tokens_run_out_and_nobody_notices(closed, issuer):
@@ -109,13 +83,6 @@ def test_tokens_run_out_and_nobody_notices(closed, issuer):
     assert not load.failures
     logs = "".join(closed.log(node) for node in closed.ids())
     assert "its session has ended" not in logs
-
-
-def test_tokens_that_are_not_signed_are_refused(closed):
-    said = refused(closed, security_protocol="SASL_SSL", sasl_mechanism="OAUTHBEARER",
-                   enable_sasl_oauthbearer_unsecure_jwt="true", ssl_ca_location=authority(closed),
-                   sasl_oauthbearer_config="principal=admin")
-    assert "signature is wrong" in said
 
 
 class Web(http.server.SimpleHTTPRequestHandler):

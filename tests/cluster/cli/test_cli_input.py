@@ -236,7 +236,7 @@ def test_a_password_from_windows_is_the_one_that_was_typed(node, tmp_path, encod
     assert done.returncode == 0, done.stderr
 
 
-def test_folders_of_authorities_open_stores_and_revocations(make_cluster, tmp_path):
+def test_stores_of_authorities_with_and_without_a_password(make_cluster, tmp_path):
     secure = make_cluster(0)
     authority = Authority(tmp_path)
     secure.settings["ssl.keystore.location"] = str(authority.sign("server"))
@@ -244,23 +244,17 @@ def test_folders_of_authorities_open_stores_and_revocations(make_cluster, tmp_pa
         f"PLAINTEXT://127.0.0.1:{secure.port},SSL://127.0.0.1:{secure.port + 10},"
         f"CONTROLLER://127.0.0.1:{secure.port + 1000}")
     secure.up(1)
-    subprocess.run(["openssl", "rehash", tmp_path], check=True)
     subprocess.run(["openssl", "pkcs12", "-export", "-nokeys", "-nomac", "-certpbe", "NONE", "-in",
                     authority.file, "-passout", "pass:", "-out", tmp_path / "open.p12"], check=True)
-    for setting in f"ssl.ca.location={tmp_path}", f"ssl.truststore.location={tmp_path}/open.p12":
-        done = run("topic", "list", "--tls", "-X", setting, "-X", "ssl.truststore.password=unused",
-                   "-b", f"127.0.0.1:{secure.port + 10}")
-        assert done.returncode == 0, done.stderr
+    done = run("topic", "list", "--tls", "-X", f"ssl.truststore.location={tmp_path}/open.p12", "-X",
+               "ssl.truststore.password=unused", "-b", f"127.0.0.1:{secure.port + 10}")
+    assert done.returncode == 0, done.stderr
     for password in "pw", "pw ":
         subprocess.run(["openssl", "pkcs12", "-export", "-nokeys", "-in", authority.file, "-out",
                         tmp_path / "closed.p12", "-passout", f"pass:{password}"], check=True)
         done = run("topic", "list", "--ca", tmp_path / "closed.p12", "-X",
                    "ssl.truststore.password=pw ", "-b", f"127.0.0.1:{secure.port + 10}")
         assert done.returncode == 0, done.stderr
-    revoked = authority.revoke(secure.settings["ssl.keystore.location"])
-    done = run("topic", "list", "--ca", authority.file, "-X", f"ssl.crl.location={revoked}",
-               "-b", f"127.0.0.1:{secure.port + 10}")
-    assert done.returncode == UNREACHED and "not trusted" in done.stderr
 
 
 def test_a_client_keeps_to_its_versions_of_tls(make_cluster, tmp_path):

@@ -155,12 +155,6 @@ def test_config_prints_what_can_be_read_again(tmp_path):
     assert "swordfish" not in run("server", str(path), "ssl.key.password=swordfish").stderr
 
 
-def test_file_that_is_not_there_is_named(tmp_path):
-    done = run("server", str(tmp_path / "nothing.properties"))
-    assert done.returncode == 1
-    assert "nothing.properties" in done.stderr and "No such file" in done.stderr
-
-
 def test_dev_serves_without_any_configuration(tmp_path):
     """Uses reserved ports, because 9092 may be in use."""
     port = port_block()

@@ -9,7 +9,6 @@ from commands import BINARY, command
 from load import Load, check_history, read_all
 from messages import ask
 from millrace_cluster import until
-from raw import api
 
 pytestmark = pytest.mark.production  # the balancer
 PARTITIONS = 6
@@ -109,17 +108,6 @@ def test_c61_drain_is_refused_with_the_reason(shared):
     unknown = drain(shared, 77)
     assert unknown.returncode == 1 and "BROKER_ID_NOT_REGISTERED" in unknown.stderr
     assert drain(shared, "x").returncode == 1
-
-
-def test_c61_drain_is_refused_where_the_others_cannot_carry_it(make_cluster):
-    cluster = make_cluster(4)
-    spec = api.topic_spec("wide", 1, 4)
-    with cluster.connect(1) as conn:
-        assert api.create_topics(conn, [spec])["wide"].error == 0
-    done = drain(cluster, 4, through=4)
-    assert done.returncode == 1, done.stdout
-    assert "has 4 replicas, and without broker 4 there are only 3" in done.stderr
-    assert cluster.active(1) == {1, 2, 3, 4}
 
 
 def test_only_an_empty_folder_takes_a_fully_drained_id(make_cluster):

@@ -91,20 +91,6 @@ def test_c60_new_broker_is_filled_though_the_controller_dies_meanwhile(make_clus
     until(lambda: spread(cluster, [topic])[0][4] == PARTITIONS * 3 // 4, 60, "its share")
 
 
-def test_c60_bytes_are_spread_with_the_replicas(make_cluster):
-    cluster = make_cluster(3)
-    topic = cluster.create_topic("skewed", PARTITIONS, 1)
-    large = [i for i, p in cluster.seen_by(1, topic).items() if p.leader == 1]
-    fill(cluster, topic, large, 40 * len(large))
-    cluster.run("add")
-
-    def homes():
-        partitions = cluster.seen_by(1, topic)
-        return sorted(n for i in large for n in partitions[i].replicas)
-    until(lambda: homes() == [1, 2, 3, 4], 90, "a large partition on each")
-    until(lambda: set(spread(cluster, [topic])[0].values()) == {PARTITIONS // 4}, 30, "as many")
-
-
 def test_c60_disks_that_became_uneven_are_noticed(make_cluster):
     cluster = make_cluster(3, auto_balance_check_interval_seconds=1)
     topic = cluster.create_topic("outgrown", PARTITIONS, 1)

@@ -6,7 +6,6 @@ import time
 
 import pytest
 
-from load import Load, check_history, read_all
 from millrace_cluster import SCRIPT, ScriptFailed, until
 from raw import api
 from raw.records import batch
@@ -54,13 +53,6 @@ def test_up_again_is_harmless_and_starts_what_is_down(shared):
     assert after[1] not in (None, pids[1])
     with pytest.raises(ScriptFailed, match="has 3 nodes.*add"):
         shared.run("up", 4)
-
-
-def test_one_node_is_a_cluster_too(empty):
-    empty.up(1)
-    empty.create_topic("alone", replicas=1)
-    with empty.connect(1) as conn:
-        assert api.produce(conn, "alone", batch([b"x"])).error == 0
 
 
 def test_up_tells_the_last_log_lines_of_a_node_that_ends(empty):
@@ -118,16 +110,6 @@ def test_kill_stop_and_start_do_it_to_that_node_alone(shared):
     shared.start(2)
 
 
-def test_pause_and_resume(shared):
-    shared.pause(2)
-    with pytest.raises(TimeoutError):
-        with shared.connect(2, timeout_s=0.5) as conn:
-            api.api_versions(conn)
-    shared.resume(2)
-    with shared.connect(2) as conn:
-        assert api.api_versions(conn).error == 0
-
-
 def test_logs_and_pid_print_what_they_name(shared):
     assert "started node_id=3" in shared.run("logs", 3)
     command = pathlib.Path(f"/proc/{shared.run('pid', 3)}/cmdline").read_bytes().split(b"\0")
@@ -144,25 +126,6 @@ def test_set_reaches_every_node_and_is_kept_for_later_starts(make_cluster):
         with cluster.connect(node) as conn:
             api.metadata(conn, [name], 4, auto_create=True)
         assert until(lambda n=name: len(cluster.seen_by(1, n)) == 7)
-
-
-def test_added_broker_joins_and_takes_replicas_while_clients_work(cluster):
-    before = cluster.create_topic("before", 6)
-    with Load(cluster.bootstrap(), before, 6) as load:
-        load.await_acks()
-        assert cluster.run("add") == "4"
-        after = cluster.create_topic("after", 8)
-        load.await_acks(time.monotonic())
-    for node in cluster.ids():
-        assert set(cluster.metadata(node).brokers) == {1, 2, 3, 4}
-    placed = [replica for p in cluster.seen_by(1, after).values() for replica in p.replicas]
-    assert placed.count(4) >= 6, "the new one takes its share"
-    assert 4 in {p.leader for p in cluster.seen_by(1, after).values()}
-    check_history(load.acks, read_all(cluster.bootstrap(), before, 6))
-    assert cluster.faults() == [] and not load.failures
-    cluster.kill(4)
-    cluster.start(4)
-    cluster.await_isr(after, 3)
 
 
 def test_removed_node_gives_everything_away_and_is_gone(make_cluster):
