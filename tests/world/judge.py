@@ -1,0 +1,108 @@
+"""The rules of progress and of needless harm. They are pure functions of the story."""
+import itertools
+import math
+from collections.abc import Iterator
+
+from clients import Write
+from clients.findings import Finding
+from plan import MILD, Plan
+from story import Harm, Partition, Story
+
+ONE_HARM_S = 5.0  # what one harm may cost a cluster that was whole
+RECOVERY_S = 15.0  # what anything else may cost, from the last begin or end of a harm
+CAUGHT_UP_S = 6.0  # a replica that has been well for so long has everything
+NOTICED_S = 2.0  # a record reaches the followers within this time
+
+
+def _replica_sets(story: Story, partition: Partition, start: float, end: float) -> list[set[int]]:
+    """Returns all sets of replicas that the partition may have had. A move is seen a bit late."""
+    placements = story.placements[partition]
+    ends = [placement.seen_at for placement in placements[1:]] + [math.inf]
+    return [set(placement.replicas) for placement, ended_at in zip(placements, ends)
+            if placement.seen_at <= end + NOTICED_S and ended_at >= start]
+
+
+def _has_quorum(plan: Plan, story: Story, unwell: set[int], at: float) -> bool:
+    voters = set(range(1, plan.voters + 1)) if at < story.regrouped_at else unwell
+    return len(unwell & voters) <= plan.voters // 2
+
+
+def _can_take_writes(plan: Plan, story: Story, partition: Partition, unwell: set[int],
+                     last_write: float, end: float) -> bool:
+    """Whether enough replicas are well, and one of those has everything."""
+    wanted = plan.clients
+    sets = _replica_sets(story, partition, last_write - CAUGHT_UP_S, end)
+    missing = set().union(*sets) & unwell
+    if not missing:
+        return True
+    if len(missing) > wanted.replicas - wanted.min_isr:
+        return False
+    before = [harm for harm in story.harms
+              if harm.kind not in MILD and harm.overlaps(last_write - CAUGHT_UP_S, end)]
+    steady = set.intersection(*sets) - {node for harm in before for node in harm.nodes()}
+    # Each record is on two of three disks, so any two have all records between them.
+    return bool(steady) or wanted.min_isr > 1 and not plan.has_write_caching
+
+
+def _is_owed(plan: Plan, story: Story, partition: Partition, last_write: float,
+             start: float, end: float) -> bool:
+    harms = [harm for harm in story.harms if harm.kind not in MILD and harm.overlaps(start, end)]
+    return all(_has_quorum(plan, story, set(unwell), end)
+               and _can_take_writes(plan, story, partition, set(unwell), last_write, end)
+               for unwell in itertools.product(*(harm.nodes() for harm in harms)))
+
+
+def _limit_s(story: Story, start: float, end: float) -> float:
+    whole_at = max((moment for moment in story.whole_at if moment <= start), default=0)
+    harms = [harm for harm in story.harms if harm.overlaps(whole_at, end)]
+    return ONE_HARM_S if len(harms) <= 1 and all(h.ended_at >= end for h in harms) else RECOVERY_S
+
+
+def stalls(plan: Plan, story: Story, writes: list[Write], until: float) -> Iterator[Finding]:
+    """While a harm lasts, a partition takes writes if enough of its replicas are well."""
+    times: dict[Partition, list[float]] = {}
+    for write in writes:
+        if write.acks != 1 and write.acked_at < until:
+            times.setdefault((write.topic, write.partition), []).append(write.acked_at)
+    changes = sorted(moment for harm in story.harms for moment in (harm.began_at, harm.ended_at))
+    for partition, moments in times.items():
+        for last, following in itertools.pairwise([*moments, until]):
+            if following - last <= ONE_HARM_S:
+                continue
+            inside = [moment for moment in changes if last < moment < following]
+            for start, end in itertools.pairwise([last, *inside, following]):
+                limit_s = _limit_s(story, start, end)
+                if end - start > limit_s and _is_owed(plan, story, partition, last, start, end):
+                    yield Finding("stall", f"from {story.clock(start)}, {partition[0]}-"
+                                  f"{partition[1]} took no write for {end - start:.1f} s, though "
+                                  f"enough replicas were well; the limit is {limit_s:.0f} s")
+
+
+def _has_failed(harm: Harm, write: Write) -> bool:
+    return harm.kind not in (*MILD, "stop") and write.broker in harm.nodes()
+
+
+def _is_excused(story: Story, write: Write) -> bool:
+    """Its leader must have failed before a follower could take it. If a follower had a harm, the
+    leader may have been alone with the record until the cluster was whole again. Then a stop or a
+    move may also have given up waiting, as guarantees.md says."""
+    whole_at = max((at for at in story.whole_at if at <= write.sent_at), default=0)
+    harms = [harm for harm in story.harms if harm.kind not in MILD
+             and harm.overlaps(max(whole_at, write.sent_at - CAUGHT_UP_S),
+                               write.acked_at + NOTICED_S)]
+    if any(_has_failed(harm, write) for harm in harms):
+        return True
+    whole_again = min((at for at in story.whole_at if at > write.acked_at + NOTICED_S),
+                      default=math.inf)
+    return any(write.broker not in harm.nodes() for harm in harms) and any(
+        write.broker in harm.nodes() and harm.kind not in MILD
+        and harm.overlaps(write.sent_at, whole_again) for harm in story.harms)
+
+
+def needless_losses(story: Story, lost: list[Write]) -> Iterator[Finding]:
+    """No record with acks=1 is lost unless its leader died or was cut off."""
+    if needless := [write for write in lost if not _is_excused(story, write)]:
+        first = needless[0]
+        yield Finding("needless-loss", f"at {story.clock(first.acked_at)}, node {first.broker} "
+                      f"acknowledged offset {first.offset} of {first.topic}-{first.partition}, and "
+                      f"did not fail. {len(needless)} such records are lost")

@@ -1,0 +1,130 @@
+/* Reading, writing and closing, whatever the descriptor is. */
+#include "tests/world/machine/descriptors.h"
+
+#include <dirent.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <sys/random.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#define DESCRIPTORS_MAX 65536
+
+static struct descriptor descriptors[DESCRIPTORS_MAX];
+
+struct descriptor *descriptor_of(int fd)
+{
+    static struct descriptor none;
+    if (own_thread != NULL && fd >= DESCRIPTORS_MAX)
+        give_up("a process has too many descriptors");
+    return own_thread != NULL && fd >= 0 ? &descriptors[fd] : &none;
+}
+
+ssize_t writev(int fd, const struct iovec *parts, int count)
+{
+    const struct descriptor *d = descriptor_of(fd);
+    if (d->socket.connection != NULL)
+        return socket_send(fd, parts, count, 0);
+    if (d->file != NULL)
+        return file_write(fd, parts, count, AT_OWN_POSITION);
+    if (fd > STDERR_FILENO)
+        waits_announce(fd);
+    return count == 1 ? REAL(write)(fd, parts->iov_base, parts->iov_len)
+                      : REAL(writev)(fd, parts, count);
+}
+
+ssize_t write(int fd, const void *bytes, size_t size)
+{
+    return writev(fd, &(struct iovec){(void *)bytes, size}, 1);
+}
+
+int eventfd(unsigned value, int flags)
+{
+    int fd = REAL(eventfd)(value, flags);
+    if (own_thread != NULL && fd >= 0)
+        *descriptor_of(fd) = (struct descriptor){.is_eventfd = true};
+    return fd;
+}
+
+int eventfd_write(int fd, eventfd_t value)
+{
+    return write(fd, &value, sizeof(value)) < 0 ? -1 : 0;
+}
+
+ssize_t readv(int fd, const struct iovec *parts, int count)
+{
+    return descriptor_of(fd)->socket.connection != NULL ? socket_receive(fd, parts, count, 0)
+                                                        : REAL(readv)(fd, parts, count);
+}
+
+ssize_t read(int fd, void *out, size_t size)
+{
+    return descriptor_of(fd)->socket.connection != NULL
+               ? socket_receive(fd, &(struct iovec){out, size}, 1, 0)
+               : REAL(read)(fd, out, size);
+}
+
+ssize_t __read_chk(int fd, void *out, size_t size, size_t room)
+{
+    (void)room;
+    return read(fd, out, size);
+}
+
+static void forget(int fd)
+{
+    struct descriptor *d = descriptor_of(fd);
+    if (own_thread == NULL)
+        return;
+    waits_forget(fd);
+    if (d->socket.connection != NULL)
+        tcp_close(d->socket);
+    *d = (struct descriptor){0};
+}
+
+int close(int fd)
+{
+    forget(fd);
+    return REAL(close)(fd);
+}
+
+int fclose(FILE *file)
+{
+    if (descriptor_of(fileno(file))->is_stream && fflush(file) == 0)
+        file_note_stream(fileno(file));
+    forget(fileno(file));
+    return REAL(fclose)(file);
+}
+
+int closedir(DIR *folder)
+{
+    forget(dirfd(folder));
+    return REAL(closedir)(folder);
+}
+
+/* libuv and libraft make some calls by their numbers. */
+long syscall(long number, ...)
+{
+    long a[6];
+    va_list list;
+    va_start(list, number);
+    for (int i = 0; i < 6; i++)
+        a[i] = va_arg(list, long);
+    va_end(list);
+    switch (own_thread != NULL ? number : -1) {
+    case SYS_close:
+        return close((int)a[0]);
+    case SYS_getrandom:
+        return getrandom((void *)a[0], (size_t)a[1], 0);
+    case SYS_pwritev:
+        return pwritev((int)a[0], (const struct iovec *)a[1], (int)a[2], a[3]);
+    case SYS_io_setup: /* these would get around the world's disks; programs do without them */
+    case SYS_io_uring_setup:
+    case SYS_copy_file_range:
+    case SYS_statx:
+        return with_errno(-ENOSYS);
+    default:
+        return REAL(syscall)(number, a[0], a[1], a[2], a[3], a[4], a[5]);
+    }
+}

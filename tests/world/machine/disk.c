@@ -1,0 +1,148 @@
+/* See disk.h. */
+#include "tests/world/machine/disk.h"
+
+#include <errno.h>
+#include <ftw.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "tests/world/machine/changes.h"
+#include "tests/world/machine/clock.h"
+#include "tests/world/machine/turns.h"
+
+#define OPERATION_BYTES (256 << 10)
+#define BURST_NS        (SECOND_NS / 10) /* so much of an unused budget is kept */
+#define HANG_LOOK_NS    (20 * MS_NS)
+
+struct disk *disk_at(const char *path)
+{
+    if (own_thread == NULL || strncmp(path, ROOT "/", strlen(ROOT "/")) != 0)
+        return NULL;
+    char *end;
+    long host = strtol(path + strlen(ROOT "/"), &end, 10);
+    if (host <= 0 || host >= HOSTS || end[0] != '/' || end[1] < '0' || end[1] >= '0' + DISKS)
+        return NULL;
+    return end[2] == '/' || end[2] == '\0' ? &shared->model.hosts[host].disks[end[1] - '0'] : NULL;
+}
+
+struct disk *disk_of(const struct file *file)
+{
+    return &shared->model.hosts[file->host].disks[file->disk];
+}
+
+/* tmpfs does not use an inode's number again, so an entry is never removed. */
+struct file *disk_file(struct disk *disk, const struct stat64 *st)
+{
+    for (uint64_t i = 0; i < FILES_MAX; i++) {
+        struct file *file = &shared->files[(st->st_ino + i) % FILES_MAX];
+        if (file->inode == st->st_ino)
+            return file;
+        if (file->inode != 0)
+            continue;
+        if (disk == NULL)
+            return NULL;
+        int host = (int)(((char *)disk - (char *)shared->model.hosts) / sizeof(struct host));
+        *file = (struct file){.inode = st->st_ino,
+                              .host = host,
+                              .disk = (int)(disk - shared->model.hosts[host].disks),
+                              .modified_ns = clock_wall_ns()};
+        return file;
+    }
+    give_up("there are too many files");
+}
+
+void disk_await(const struct disk *disk, enum hang kind)
+{
+    while (own_process != 0 && disk->hangs >= kind)
+        turn_wait(NULL, shared->model.now_ns + HANG_LOOK_NS);
+}
+
+int disk_grow(struct file *file, int64_t size)
+{
+    struct disk *disk = disk_of(file);
+    int64_t more = roundup(size, PAGE_BYTES) - file->allocated_bytes;
+    if (more <= 0)
+        return 0;
+    if (own_process != 0 && disk->used_bytes + more > disk->capacity_bytes) {
+        disk->refusals++;
+        return -ENOSPC;
+    }
+    disk->used_bytes += more;
+    file->allocated_bytes += more;
+    return 0;
+}
+
+void disk_shrink(struct file *file, int64_t size)
+{
+    int64_t less = MAX(0, file->allocated_bytes - roundup(size, PAGE_BYTES));
+    disk_of(file)->used_bytes -= less;
+    file->allocated_bytes -= less;
+}
+
+void disk_dirty(struct file *file, int64_t position, int64_t size)
+{
+    int64_t first = position / PAGE_BYTES, last = (position + size - 1) / PAGE_BYTES;
+    bool is_first_dirty = file->dirty_pages > 0 && file->last_dirty_page == first;
+    file->dirty_pages += last - first + !is_first_dirty;
+    file->last_dirty_page = last;
+    file->modified_ns = clock_wall_ns();
+}
+
+int64_t disk_write_back(struct file *file)
+{
+    struct disk *d = disk_of(file);
+    int64_t bytes = file->dirty_pages * PAGE_BYTES, now_ns = shared->model.now_ns;
+    file->dirty_pages = 0;
+    d->bytes += bytes;
+    if (d->sync_ns == 0)
+        return now_ns;
+    int64_t transfer_ns = (int64_t)((double)bytes * SECOND_NS / (double)d->bytes_per_s);
+    int64_t sync_ns = d->sync_ns + chance_below(d->sync_jitter_ns);
+    if (d->operation_ns == 0) {
+        d->operations_until_ns = MAX(d->operations_until_ns, now_ns) + sync_ns + transfer_ns;
+        return d->operations_until_ns;
+    }
+    int64_t operations = MAX(1, howmany(bytes, OPERATION_BYTES));
+    d->operations_until_ns =
+        MAX(d->operations_until_ns, now_ns - BURST_NS) + operations * d->operation_ns;
+    d->bytes_until_ns = MAX(d->bytes_until_ns, now_ns - BURST_NS) + transfer_ns;
+    return MAX(now_ns, MAX(d->operations_until_ns, d->bytes_until_ns)) + sync_ns;
+}
+
+/* A sync covers what was written before it began, and counts only when it has ended. */
+int disk_sync(struct file *file, bool is_folder)
+{
+    struct disk *disk = disk_of(file);
+    int64_t covered = disk->changes_bytes;
+    bool fails = !is_folder && file->dirty_pages > 0 && disk->failing_syncs > 0;
+    disk->failing_syncs -= fails;
+    disk->refusals += fails;
+    disk->syncs++;
+    turn_wait(NULL, disk_write_back(file));
+    disk_await(disk, HANGS_IN_SYNCS);
+    changes_note(disk,
+                 (struct change){.kind = fails ? CHANGE_FAILED_SYNC : CHANGE_SYNC,
+                                 .inode = (int64_t)file->inode,
+                                 .position = covered},
+                 NULL, NULL);
+    return fails ? -EIO : 0;
+}
+
+static int count_file(const char *path, const struct stat64 *st, int kind, struct FTW *where)
+{
+    (void)where;
+    struct file *file = disk_file(disk_at(path), st);
+    file->allocated_bytes = file->dirty_pages = 0;
+    file->is_removed = false;
+    return kind == FTW_F ? disk_grow(file, st->st_size) : 0;
+}
+
+/* For the driver, after it has changed the files of a disk whose host is off. */
+void world_recount(const char *folder)
+{
+    struct disk *disk = disk_at(folder);
+    disk->used_bytes = disk->changes_bytes = 0;
+    disk->operations_until_ns = disk->bytes_until_ns = 0;
+    if (nftw64(folder, count_file, 16, FTW_PHYS) != 0)
+        give_up("the files of a disk cannot be counted");
+}

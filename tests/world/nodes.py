@@ -1,0 +1,186 @@
+"""The nodes of a seed's cluster: their files, their processes, and the operator's commands."""
+import itertools
+import random
+import threading
+import time
+import traceback
+from collections.abc import Callable
+from pathlib import Path
+from typing import NamedTuple
+
+import model
+import power
+from clients import NODE_SETTINGS
+from model import MODEL, ROOT, SECOND, Process
+from plan import DISKS, MILD, Plan
+from story import Story
+
+BROKER_PORT, QUORUM_PORT, HTTP_PORT = 9092, 10092, 8080
+OPERATOR_HOST = model.HOSTS - 1
+IDS = range(1, OPERATOR_HOST)
+RESTART_S = 1.0  # as a service manager waits
+STOP_S_MAX = 100  # guarantees.md allows 65 s for the leaderships, and operations.md 20 for the logs
+
+
+class Programs(NamedTuple):
+    today: Path
+    released: Path
+    variables: dict[str, str]
+    on_start: Callable[[int, int], None]  # gets the node and its pid, before its first turn
+
+
+class Outcome(NamedTuple):
+    status: int | None  # None: it did not end in time
+    text: str
+
+
+def in_thread(story: Story, work: Callable[[], None]) -> threading.Thread:
+    def run() -> None:
+        try:
+            work()
+        except Exception:  # the seed must not pass, or wait for ever, because this thread is gone
+            story.find("driver", traceback.format_exc())
+
+    thread = threading.Thread(target=run, daemon=True)
+    thread.start()
+    return thread
+
+
+class Node:
+    """It runs unless somebody holds it down."""
+
+    def __init__(self, number: int, plan: Plan, programs: Programs, story: Story) -> None:
+        self.id, self.plan, self.programs, self.story = number, plan, programs, story
+        self.program = programs.released if number in plan.released else programs.today
+        self.host, self.log = MODEL.hosts[number], ROOT / f"{number}.log"
+        self.folders = [model.disk_folder(number, disk) for disk in range(plan.disks)]
+        self.rng = random.Random(f"{plan.seed} node {number}")
+        self.process: Process | None = None
+        self.holds = 1
+        self.is_paused = self.is_stopping = False
+        for folder in self.folders:
+            folder.mkdir(parents=True)
+        (ROOT / f"{number}.properties").write_text(
+            "".join(f"{name}={value}\n" for name, value in self._settings().items()))
+        self.host.is_off = True
+
+    def _settings(self) -> dict[str, object]:
+        own, voters = model.address(self.id), range(1, self.plan.voters + 1)
+        finding = ({"controller.quorum.voters":
+                    ",".join(f"{n}@{model.address(n)}:{QUORUM_PORT}" for n in voters)}
+                   if self.id in voters else
+                   {"controller.quorum.bootstrap.servers":
+                    ",".join(f"{model.address(n)}:{QUORUM_PORT}" for n in voters)})
+        return {"node.id": self.id, **finding, **NODE_SETTINGS, **self.plan.settings,
+                "listeners": f"PLAINTEXT://{own}:{BROKER_PORT},CONTROLLER://{own}:{QUORUM_PORT}",
+                "http.listener": f"http://{own}:{HTTP_PORT}",
+                "log.dirs": ",".join(str(folder / "logs") for folder in self.folders)}
+
+    def release(self) -> None:
+        self.holds -= 1
+        self._start()
+
+    def _start(self) -> None:
+        if self.holds or self.process:
+            return
+        if self.host.is_off:
+            self.host.is_off = False
+            self.host.monotonic_ahead_ns = self.rng.randrange(5, 10**5) * SECOND - MODEL.now_ns
+        process = self.process = Process(
+            self.id, [self.program, "server", ROOT / f"{self.id}.properties"], self.log,
+            self.programs.variables)
+        process.pause(self.is_paused)
+        self.programs.on_start(self.id, process.pid)
+        in_thread(self.story, lambda: self._watch(process, self._refusals()))
+
+    def _refusals(self) -> int:
+        return sum(disk.refusals for disk in self.host.disks)
+
+    def _watch(self, process: Process, refusals: int) -> None:
+        """A node may give up, but not crash, after its disk has refused something."""
+        status = process.wait()
+        if self.process is not process or self.is_stopping:
+            return
+        self.process = None
+        self.story.tell(f"node {self.id} has ended by itself, with status {status}")
+        if self._refusals() == refusals or self._has_crashed(status):
+            self.story.find("crash", f"node {self.id} ended with status {status}: "
+                            + self.last_words())
+        time.sleep(RESTART_S)
+        self._start()
+
+    def _has_crashed(self, status: int | None) -> bool:
+        return status not in (0, 1, -6) or "check failed" in self.last_words()
+
+    def last_words(self) -> str:
+        return " / ".join(self.log.read_text(errors="replace").splitlines()[-2:])
+
+    def pause(self, is_paused: bool) -> None:
+        self.is_paused = is_paused
+        if self.process:
+            self.process.pause(is_paused)
+
+    def kill(self) -> None:
+        self.holds += 1
+        if process := self.process:
+            self.process = None
+            process.kill()
+
+    def cut_power(self) -> None:
+        self.host.is_off = True
+        self.kill()
+        for disk, folder in zip(self.host.disks, self.folders):
+            power.cut(folder, model.changes_of(disk), model.KEPT, self.rng)
+            model.recount(folder)
+
+    def stop(self) -> None:
+        """Stops it cleanly. Another harm may end it meanwhile."""
+        self.holds += 1
+        if not (process := self.process):
+            return
+        self.is_stopping, began_at, refusals = True, time.monotonic(), self._refusals()
+        process.terminate()
+        status = process.wait(STOP_S_MAX)
+        self.is_stopping = False
+        if self.process is not process:
+            return
+        self.process = None
+        was_harmed = self._refusals() != refusals or any(
+            harm.node == self.id and harm.kind in (*DISKS, "pause")
+            and harm.overlaps(began_at, time.monotonic()) for harm in self.story.harms)
+        if status is None:
+            self.story.find("stop", f"node {self.id} did not stop in {STOP_S_MAX} s")
+            process.kill()
+        elif status != 0 and (not was_harmed or self._has_crashed(status)):
+            self.story.find("stop", f"node {self.id} stopped with {status}: {self.last_words()}")
+
+
+class Cluster:
+    def __init__(self, plan: Plan, programs: Programs, story: Story) -> None:
+        self.plan, self.programs, self.story = plan, programs, story
+        self.nodes: dict[int, Node] = {}
+        self.members: list[int] = []
+        self.commands = itertools.count()
+
+    def add(self) -> Node:
+        number = len(self.nodes) + 1
+        node = self.nodes[number] = Node(number, self.plan, self.programs, self.story)
+        self.members.append(number)
+        node.release()
+        return node
+
+    def well(self) -> list[int]:
+        """Returns the members that no harm touches."""
+        harms = self.story.present_harms()
+        return [n for n in self.members
+                if not any(n in harm.nodes() for harm in harms if harm.kind not in MILD)]
+
+    def run(self, *words: object, at: list[int], limit_s: float = 30) -> Outcome:
+        """Runs a command of today's version on the operator's machine."""
+        output = ROOT / f"command-{next(self.commands)}"
+        brokers = ",".join(f"{model.address(n)}:{BROKER_PORT}" for n in at)
+        process = Process(OPERATOR_HOST, [self.programs.today, *map(str, words), "-b", brokers],
+                          output)
+        status = process.wait(limit_s)
+        process.kill()
+        return Outcome(status, output.read_text(errors="replace").strip())

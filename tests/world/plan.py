@@ -1,0 +1,193 @@
+"""What a seed draws: the cluster, its clients, and what happens to them. It touches nothing."""
+import random
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from typing import NamedTuple
+
+from clients import KINDS, ClientPlan
+
+ACTS = 2
+WHILE_WORK_LASTS = 0.0  # as a harm's duration: until the act's tasks have ended
+EVERYBODY = -1  # as a step's role
+
+# The harms. README.md says what each does.
+DOWN = ("kill", "power", "stop")
+DISKS = ("hang", "freeze", "full", "eio")
+LINKS = ("isolate", "deaf", "mute", "unreached", "cut", "oneway", "lossy", "thin")
+MILD = ("slow", "far", "clock")
+HARMS = (*DOWN, "pause", *DISKS, *LINKS, *MILD)
+PLAIN = (*DOWN, "pause", "isolate", "clock")
+TASKS = ("restart", "elect", "move", "move-disk", "add", "drain", "replace", "burst", "upgrade")
+
+SETTINGS: dict[str, tuple[object, ...]] = {  # the first value is the usual one
+    "num.network.threads": (2, 1, 3),
+    "num.replica.fetchers": (0, 1, 2),
+    "num.flush.threads": (32, 2),
+    "log.journal.after.flushes": (256, 1, 16),
+    "log.journal.bytes": (8 << 20, 2 << 20),
+    "log.fill.after.flushes": (256, 4),
+    "log.segment.bytes": (1 << 30, 1 << 20),
+    "log.roll.ms": (604_800_000, 3000),
+    "log.index.interval.bytes": (4096, 128),
+    "replica.high.watermark.checkpoint.interval.ms": (5000, 500),
+    "controller.quorum.snapshot.entries": (4096, 64, 256),
+    "leader.imbalance.check.interval.seconds": (300, 5),
+}
+
+
+class Step(NamedTuple):
+    """A harm or a task. Its role is a place in the order in which the act lines the nodes up."""
+    kind: str
+    role: int
+    at_s: float
+    lasts_s: float = WHILE_WORK_LASTS
+    choice: float = 0  # from 0 to 1; decides the details, such as how slow
+    number: int = 0
+
+
+class Act(NamedTuple):
+    """Its steps overlap. The next act begins when the cluster has recovered."""
+    name: str
+    steps: tuple[Step, ...]
+    choice: float  # decides the order of the nodes
+
+
+@dataclass(frozen=True)
+class Plan:
+    seed: int
+    nodes: int
+    voters: int
+    disks: int
+    hardware: str
+    preempts_one_in: int
+    cold_one_in: int
+    window_bytes: int
+    settings: dict[str, object]
+    released: tuple[int, ...]  # the nodes that begin with the last release
+    clients: ClientPlan
+    acts: tuple[Act, ...]
+
+    @property
+    def has_write_caching(self) -> bool:
+        return self.clients.topic_settings.get("write.caching") == "true"
+
+    def numbers(self) -> list[int]:
+        return [step.number for act in self.acts for step in act.steps]
+
+    def only(self, numbers: list[int]) -> "Plan":
+        acts = (act._replace(steps=tuple(step for step in act.steps if step.number in numbers))
+                for act in self.acts)
+        return replace(self, acts=tuple(act for act in acts if act.steps))
+
+
+class Drawing:
+    """The kinds of acts."""
+
+    def __init__(self, rng: random.Random, harms: tuple[str, ...]) -> None:
+        self.rng, self.harms = rng, harms
+
+    def step(self, kind: str, role: int, at_s: float, lasts_s: float = WHILE_WORK_LASTS) -> Step:
+        return Step(kind, role, round(at_s, 3), round(lasts_s, 3), self.rng.random())
+
+    def harm(self, among: tuple[str, ...] = HARMS) -> str:
+        return self.rng.choice([kind for kind in among if kind in self.harms])
+
+    def task(self) -> str:
+        return self.rng.choice(TASKS[:-1])
+
+    def lone(self) -> list[Step]:
+        """One harm, for long enough to see what it costs and who reports it."""
+        return [self.step(self.harm(), 0, 0, self.rng.uniform(7, 8))]
+
+    def storm(self) -> list[Step]:
+        uniform = self.rng.uniform
+        steps = [self.step(self.harm(self.rng.choice([HARMS, DOWN])), self.rng.randrange(4),
+                           uniform(0, 5), self.rng.choice([uniform(0.01, 0.5), uniform(0.5, 4)]))
+                 for _ in range(self.rng.randint(2, 6))]
+        return steps + [self.step(self.task(), self.rng.randrange(4), uniform(0, 4))
+                        for _ in range(self.rng.randint(0, 1))]
+
+    def blackout(self) -> list[Step]:
+        """All nodes go down within a moment, and some again while they recover."""
+        uniform, spread_s = self.rng.uniform, self.rng.choice([0, 0.02, 2])
+        steps = [self.step(self.harm(("power", "kill")), role, uniform(0, spread_s),
+                           spread_s + uniform(0.1, 2)) for role in range(5)]
+        return steps + [step._replace(at_s=round(step.at_s + step.lasts_s + uniform(0, 1) ** 3, 3))
+                        for step in self.rng.sample(steps, self.rng.randint(0, 2))]
+
+    def work(self) -> list[Step]:
+        """Planned work, beside a mild harm that stays until the work is done."""
+        steps = [self.step(self.task(), 1, self.rng.choice([0, 6]))]
+        if self.rng.random() < 0.7 and "slow" in self.harms:
+            role = self.rng.choice([0, 0, EVERYBODY])
+            steps.append(self.step("slow" if role else self.rng.choice(["slow", *MILD]), role, 0))
+        return steps
+
+    def backlog(self) -> list[Step]:
+        """A node returns to records that it has missed, by a hard way."""
+        return [self.step(self.harm(DOWN), 0, 0, 3), self.step("burst", 0, 0.5),
+                self.step(self.harm(("thin", "slow", "far", "clock")), 0, 2.5)]
+
+    def relapse(self) -> list[Step]:
+        """A node has the same harm again and again. Soon after the last time, another one fails."""
+        kind, times = self.harm(("hang", "full", "pause", "unreached")), self.rng.randint(1, 3)
+        starts = [0, 9, 23][:times]  # each when the demotion before it has just ended
+        return [*(self.step(kind, 0, at_s, 3.2) for at_s in starts),
+                self.step(self.harm(DOWN), 1, starts[-1] + 3.2 + self.rng.uniform(0, 7), 11)]
+
+    def meanwhile(self) -> list[Step]:
+        """One node stays harmed, while others fail for a moment."""
+        at_s, lasts_s, kind = self.rng.uniform(3, 5), self.rng.uniform(0.5, 3), self.harm(PLAIN)
+        return [self.step(self.harm(self.rng.choice([HARMS, (*LINKS, "pause")])), 0, 0,
+                          at_s + lasts_s + 11),
+                *(self.step(kind, role, at_s, lasts_s) for role in (1, 2)[:self.rng.randint(1, 2)])]
+
+    def act(self) -> Act:
+        weights: dict[Callable[[], list[Step]], int] = {
+            self.lone: 6, self.storm: 6, self.blackout: 2, self.work: 5, self.backlog: 1,
+            self.relapse: 1, self.meanwhile: 2}
+        kind = self.rng.choices(list(weights), list(weights.values()))[0]
+        return Act(kind.__name__, tuple(kind()), self.rng.random())
+
+
+def _one_at_most(act: Act, kinds: tuple[str, ...]) -> Act:
+    """Keeps the first step of these kinds. Beyond that, guarantees.md promises nothing."""
+    more = [step for step in act.steps if step.kind in kinds][1:]
+    return act._replace(steps=tuple(step for step in act.steps if step not in more))
+
+
+def _draw_acts(rng: random.Random, has_released: bool, has_write_caching: bool) -> tuple[Act, ...]:
+    # A failed sync damages a copy, and so does a power cut under write.caching. Both together
+    # could destroy all copies, so write.caching gets one power cut for each act and no failed sync.
+    harms = tuple(kind for kind in HARMS if kind != "eio" or not has_write_caching)
+    acts = [Drawing(rng, harms).act() for _ in range(ACTS - has_released)]
+    if has_released:  # it cannot be mended, so it meets only the harms that it handles well
+        before = Drawing(rng, PLAIN)
+        acts[:0] = [before.act(), Act("upgrade", (before.step("upgrade", 0, 0),), rng.random())]
+    for kinds in ("clock",), ("power",) if has_write_caching else ("eio",):
+        acts = [_one_at_most(act, kinds) for act in acts]
+    numbers = iter(range(1, 1000))
+    return tuple(act._replace(steps=tuple(step._replace(number=next(numbers))
+                                          for step in sorted(act.steps, key=lambda s: s.at_s)))
+                 for act in acts)
+
+
+def draw(seed: int) -> Plan:
+    rng = random.Random(seed)
+    nodes = rng.choice([3, 3, 3, 4, 4, 5])
+    replicas, min_isr = rng.choice([(3, 2), (3, 2), (3, 2), (3, 1), (2, 1), (2, 1), (2, 2)])
+    has_write_caching = (replicas, min_isr) == (3, 2) and rng.random() < 0.15
+    released = tuple(rng.sample(range(1, nodes + 1), rng.randint(1, nodes) * (rng.random() < 0.1)))
+    kinds = ("idempotent", "acks1", *rng.sample([kind for kind in KINDS
+                                                 if kind not in ("idempotent", "acks1")], 2))
+    return Plan(
+        seed=seed, nodes=nodes, voters=5 if nodes == 5 and rng.random() < 0.5 else 3,
+        disks=rng.choice([1, 1, 2, 3]),
+        hardware=rng.choice(["nvme", "nvme", "cloud", "cloud", "cloud125", "sites"]),
+        preempts_one_in=rng.choice([16, 64, 256]), cold_one_in=rng.choice([0, 0, 4, 32]),
+        window_bytes=rng.choice([4 << 20, 4 << 20, 128 << 10]),
+        settings={name: rng.choice([values[0], *values]) for name, values in SETTINGS.items()},
+        released=released,
+        clients=ClientPlan(replicas=replicas, min_isr=min_isr, partitions=3, kinds=kinds,
+                           topic_settings={"write.caching": "true"} if has_write_caching else {}),
+        acts=_draw_acts(rng, bool(released), has_write_caching))

@@ -1,0 +1,159 @@
+"""Plays one seed. `enter` starts this with the options as JSON, and it prints its result so."""
+import hashlib
+import json
+import os
+import random
+import shutil
+import sys
+import threading
+import time
+from pathlib import Path
+from typing import Any
+
+import judge
+import model
+import truth
+from clients import Clients
+from harms import Harms, thin_bytes_per_s
+from nodes import BROKER_PORT, IDS, Cluster, Node, Programs, in_thread
+from plan import EVERYBODY, HARMS, WHILE_WORK_LASTS, Act, Plan, Step, draw
+from story import Story
+from tasks import BURST_BYTES, Operator
+from watch import Watch, until
+
+FORMED_S = 30
+WHOLE_S = 120  # the third demotion in a row lasts 20 s, and the fifth 80 s
+WARM_UP_S = 1.0
+
+
+class Play:
+    def __init__(self, plan: Plan, programs: Programs) -> None:
+        self.plan, self.story = plan, Story()
+        self.cluster = Cluster(plan, programs, self.story)
+        self.harms, self.watch = Harms(self.cluster), Watch(self.cluster)
+        self.clients = Clients(random.Random(f"{plan.seed} clients"),
+                               {n: (model.address(n), BROKER_PORT) for n in IDS[:plan.nodes + 4]},
+                               plan.clients)
+        self.operator = Operator(self.cluster, self.harms, self.watch, self.clients)
+
+    def run(self) -> None:
+        for _ in range(self.plan.nodes):
+            self.cluster.add()
+        if not self._await_whole(FORMED_S):
+            return
+        self.clients.create()
+        self.clients.start()
+        in_thread(self.story, self.watch.follow)
+        time.sleep(WARM_UP_S)
+        is_whole = self._await_whole(FORMED_S)
+        for act in self.plan.acts:
+            if is_whole and not self.story.findings:
+                self._play(act)
+                is_whole = self._await_whole(WHOLE_S)
+        self.story.tell("the clients end")
+        findings = list(judge.stalls(self.plan, self.story, self.clients.writes, time.monotonic()))
+        findings += self.clients.finish()
+        self.story.findings += [*findings,
+                                *judge.needless_losses(self.story, self.clients.lost_acks1)]
+        if is_whole:
+            truth.check_all_well(self.cluster)
+
+    def _await_whole(self, limit_s: float) -> bool:
+        if not (is_whole := until(self.watch.is_whole, limit_s, 0.25)):
+            self.story.find("not-whole", f"{limit_s} s after the last harm: {self.watch.trouble()}")
+        return is_whole
+
+    def _play(self, act: Act) -> None:
+        """The controller comes first more often than by chance."""
+        rng = random.Random(act.choice)
+        order = rng.sample(self.cluster.members, len(self.cluster.members))
+        if rng.random() < 0.3:
+            order.sort(key=lambda node: node != self.watch.latest.controller)
+        self.story.tell(f"act \"{act.name}\"; the controller is {self.watch.latest.controller}")
+        work_done = threading.Event()
+        tasks, harms = [], []
+        for step in act.steps:
+            roles = range(len(order)) if step.role == EVERYBODY else [step.role]
+            for role in roles if act.name != "blackout" or step.role < len(order) else []:
+                node, other = (self.cluster.nodes[order[r % len(order)]] for r in (role, role + 1))
+                if step.kind in HARMS:
+                    harms.append(self._in_thread(self._harm, act, step, node, other, work_done))
+                else:
+                    tasks.append(self._in_thread(self._task, step, node))
+        for thread in tasks:
+            thread.join()
+        work_done.set()
+        for thread in harms:
+            thread.join()
+
+    def _in_thread(self, work: Any, *arguments: object) -> threading.Thread:
+        return in_thread(self.story, lambda: work(*arguments))
+
+    def _task(self, step: Step, node: Node) -> None:
+        time.sleep(step.at_s)
+        self.operator.do(step.kind, node)
+
+    def _harm(self, act: Act, step: Step, node: Node, other: Node,
+              work_done: threading.Event) -> None:
+        time.sleep(step.at_s)
+        if node.id not in self.cluster.members:
+            return
+        with self.harms.doing(step.kind, node, other.id, step.choice) as harm:
+            if act.name == "lone":
+                time.sleep(truth.TOLD_S)
+                truth.check_reported(self.cluster, harm)
+            time.sleep(max(0, harm.began_at + step.lasts_s - time.monotonic()))
+            if step.lasts_s == WHILE_WORK_LASTS:
+                work_done.wait()
+            if act.name == "backlog" and step.lasts_s == WHILE_WORK_LASTS:
+                self._await_catch_up(node, step)
+
+    def _await_catch_up(self, node: Node, step: Step) -> None:
+        """Every follower that gets bytes catches up."""
+        limit_s = judge.RECOVERY_S + (step.kind == "thin") * (
+            2 * BURST_BYTES / thin_bytes_per_s(step.choice))
+        sizes = self.watch.sizes("idempotent")
+        if not until(lambda: self.watch.has_caught_up(node.id, sizes), limit_s):
+            self.story.find("catch-up", f"node {node.id} has not caught up in {limit_s:.0f} s")
+
+
+def debugger(node_to_debug: int, commands: list[str]) -> Any:
+    """Returns what attaches gdb to each process of a node, before its first turn."""
+    def on_start(node: int, pid: int) -> None:
+        if node == node_to_debug:
+            words = ["gdb", "-q", "-p", str(pid), "-ex", "set print thread-events off", *commands]
+            os.posix_spawnp("gdb", words, {name: os.environ[name] for name in ("PATH", "TERM")},
+                            file_actions=[(os.POSIX_SPAWN_DUP2, 2, 1)])
+            while "TracerPid:\t0" in Path(f"/proc/{pid}/status").read_text():
+                model.stand_still(0.05)
+    return on_start
+
+
+def main() -> None:
+    options = json.loads(sys.argv[1])
+    plan = draw(options["seed"])
+    plan = plan if options["only"] is None else plan.only(options["only"])
+    model.begin()
+    play = Play(plan, Programs(Path(options["today"]), Path(options["released"]),
+                               options["variables"], debugger(options["gdb"], options["gdb_words"])))
+    in_thread(play.story, play.run).join()
+    story, trace = play.story, f"{model.MODEL.trace % 2**64:016x}"
+    logs = sorted(model.ROOT.glob("*.log"))
+    if story.findings or options["keeps"]:
+        folder = Path(options["folder"])
+        shutil.rmtree(folder, ignore_errors=True)
+        folder.mkdir(parents=True)
+        (folder / "story").write_text("\n".join([repr(plan), *story.lines, ""]))
+        for file in [*logs, *model.ROOT.glob("*.properties")]:
+            shutil.copy(file, folder)
+    print(json.dumps({
+        "findings": story.findings, "story": story.lines, "turns": model.MODEL.turns,
+        "trace": trace + hashlib.sha1(b"".join(map(Path.read_bytes, logs))).hexdigest()[:16],
+        "seconds": time.monotonic() - story.began_at, "work": play.clients.summary()}), flush=True)
+    for node in play.cluster.nodes.values():
+        # A build that counts its lines writes them when it ends.
+        node.stop() if options["stops"] else node.kill()
+    os._exit(0)
+
+
+main()

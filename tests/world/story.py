@@ -1,0 +1,57 @@
+"""What the world did to the cluster, and what it saw. judge.py reads it."""
+import math
+import time
+from dataclasses import dataclass, field
+from typing import NamedTuple
+
+from clients.findings import Finding
+
+Partition = tuple[str, int]
+
+
+@dataclass(eq=False)
+class Harm:
+    kind: str
+    node: int
+    other: int  # the node at the other end of a link, or the number of a disk
+    choice: float
+    began_at: float
+    ended_at: float = math.inf
+
+    def nodes(self) -> tuple[int, ...]:
+        """Of a link between two nodes, the cluster may give up either end."""
+        return (self.node, self.other) if self.kind in ("cut", "oneway") else (self.node,)
+
+    def overlaps(self, start: float, end: float) -> bool:
+        return self.began_at < end and self.ended_at > start
+
+
+class Placement(NamedTuple):
+    """A partition had these replicas from this time on."""
+    seen_at: float
+    replicas: tuple[int, ...]
+
+
+@dataclass
+class Story:
+    began_at: float = field(default_factory=time.monotonic)
+    harms: list[Harm] = field(default_factory=list)
+    placements: dict[Partition, list[Placement]] = field(default_factory=dict)
+    whole_at: list[float] = field(default_factory=list)  # when all replicas were seen in sync
+    regrouped_at: float = math.inf  # when a drain first moved a vote
+    lines: list[str] = field(default_factory=list)
+    findings: list[Finding] = field(default_factory=list)
+
+    def clock(self, moment: float) -> str:
+        """As in the nodes' logs."""
+        minutes, seconds = divmod(moment - self.began_at, 60)
+        return f"{minutes:02.0f}:{seconds:06.3f}"
+
+    def tell(self, text: str) -> None:
+        self.lines.append(f"{self.clock(time.monotonic())} {text}")
+
+    def find(self, rule: str, text: str) -> None:
+        self.findings.append(Finding(rule, f"at {self.clock(time.monotonic())}, {text}"))
+
+    def present_harms(self) -> list[Harm]:
+        return [harm for harm in self.harms if harm.ended_at == math.inf]

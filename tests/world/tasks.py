@@ -1,0 +1,134 @@
+"""The operator's planned work, done with the commands of the manual."""
+import json
+import random
+import time
+
+from clients import Clients
+from harms import Harms
+from model import ROOT
+from nodes import IDS, Cluster, Node, Outcome
+from plan import MILD
+from watch import Watch, until
+
+WORK_S = 60  # for one command, after the last harm that may hold it up
+AGAIN_S = 1.0
+BURST_BYTES = 4 << 20
+
+
+class GaveUp(Exception):
+    """A command did not succeed. The story has the finding."""
+
+
+class Operator:
+    def __init__(self, cluster: Cluster, harms: Harms, watch: Watch, clients: Clients) -> None:
+        self.cluster, self.harms, self.watch, self.clients = cluster, harms, watch, clients
+        self.story, self.plan = cluster.story, cluster.plan
+        self.rng = random.Random(f"{self.plan.seed} operator")
+
+    def do(self, kind: str, node: Node) -> None:
+        work = {"restart": self.restart, "elect": self.elect, "move": self.move,
+                "move-disk": self.move_disk, "add": self.add, "drain": self.drain,
+                "replace": self.replace, "burst": self.burst, "upgrade": self.upgrade}[kind]
+        try:
+            work(node)
+        except GaveUp:
+            pass
+
+    def _was_disturbed(self, since: float) -> bool:
+        """A node may need some seconds after a harm until it serves again."""
+        whole_at = max(moment for moment in self.story.whole_at if moment <= since)
+        return any(harm.kind not in MILD and harm.overlaps(max(whole_at, since - 10), float("inf"))
+                   for harm in self.story.harms)
+
+    def command(self, *words: object) -> Outcome:
+        """A command that fails beside a harm is given again, as an operator would."""
+        line, first_at = " ".join(map(str, words)), time.monotonic()
+        self.story.tell(f"millrace {line}")
+        while True:
+            began_at = time.monotonic()
+            at = self.rng.sample(self.cluster.members, len(self.cluster.members))
+            outcome = self.cluster.run(*words, at=at, limit_s=WORK_S)
+            if outcome.status == 0:
+                self.story.tell(f"done: millrace {line}")
+                return outcome
+            said = " / ".join(outcome.text.splitlines()[-3:])
+            self.story.tell(f"status {outcome.status}: {said}")
+            if not self._was_disturbed(began_at) or time.monotonic() > first_at + 3 * WORK_S:
+                how = f"did not end in {WORK_S} s" if outcome.status is None else "failed"
+                self.story.find("work", f"`millrace {line}` {how}: {said}")
+                raise GaveUp()
+            time.sleep(AGAIN_S)
+
+    def restart(self, node: Node) -> None:
+        # With no replica to spare, the check rightly never allows it.
+        if self.plan.clients.replicas > self.plan.clients.min_isr:
+            self.command("cluster", "restart-check", node.id, "--wait")
+        with self.harms.doing("stop", node):
+            time.sleep(self.rng.random())
+
+    def elect(self, node: Node) -> None:
+        """First another node becomes the preferred leader, so that there is something to do."""
+        topic, index = self._partition()
+        replicas = self.watch.latest.partitions[topic, index].replicas[::-1]
+        self._move(topic, index, replicas[:self.plan.clients.replicas])
+        self.story.tell("millrace leader elect")
+        self.cluster.run("leader", "elect", "--yes", at=[node.id])  # it may refuse a demoted node
+
+    def _partition(self) -> tuple[str, int]:
+        topic = self.rng.choice(["acks1", "idempotent", *self.clients.topics])
+        return topic, self.rng.choice([index for name, index in self.watch.latest.partitions
+                                       if name == topic])
+
+    def _move(self, topic: str, index: int, to: tuple[int, ...]) -> None:
+        self.command("move", "start", f"{topic}:{index}", "--to", ",".join(map(str, to)), "--yes",
+                     "--wait")
+
+    def move(self, node: Node) -> None:
+        for _ in range(3):
+            to = self.rng.sample(self.cluster.members, self.plan.clients.replicas)
+            self._move(*self._partition(), tuple(to))
+
+    def move_disk(self, node: Node) -> None:
+        moves = [{"topic": topic, "partition": index, "replicas": state.replicas,
+                  "log_dirs": [str(self.rng.choice(node.folders) / "logs") if n == node.id
+                               else "any" for n in state.replicas]}
+                 for (topic, index), state in self.watch.latest.partitions.items()
+                 if node.id in state.replicas and len(state.replicas) == self.plan.clients.replicas]
+        if moves:
+            (ROOT / "plan.json").write_text(json.dumps({"partitions": moves}))
+            self.command("move", "start", "--plan", ROOT / "plan.json", "--yes", "--wait")
+
+    def add(self, node: Node) -> None:
+        if len(self.cluster.nodes) == len(IDS):
+            return
+        added = self.cluster.add()
+        self.story.tell(f"node {added.id} is added")
+        if not until(lambda: added.id in self.watch.latest.brokers, 2 * WORK_S):
+            self.story.find("work", f"node {added.id} did not join: {added.last_words()}")
+            raise GaveUp()
+
+    def drain(self, node: Node) -> None:
+        if len(self.cluster.members) <= self.plan.voters:
+            self.add(node)
+        self.story.regrouped_at = min(self.story.regrouped_at, time.monotonic())
+        self.command("cluster", "drain", node.id)
+        self.cluster.members.remove(node.id)
+        node.stop()
+
+    def replace(self, node: Node) -> None:
+        """Moves to new machines, which no harm of this act touches."""
+        for _ in range(min(len(self.cluster.members), 3)):
+            self.add(node)
+        self.drain(node)
+
+    def burst(self, node: Node) -> None:
+        self.story.tell(f"{BURST_BYTES >> 20} MiB are written")
+        self.clients.burst(BURST_BYTES)
+
+    def upgrade(self, node: Node) -> None:
+        for each in list(self.cluster.nodes.values()):
+            if each.program != self.cluster.programs.today and each.id in self.cluster.members:
+                each.program = self.cluster.programs.today
+                self.restart(each)
+                until(self.watch.is_whole, WORK_S)
+        self.command("cluster", "upgrade", "--yes")

@@ -1,0 +1,125 @@
+"""Asks the nodes where the replicas are, and which are in sync."""
+import threading
+import time
+from collections.abc import Callable
+from struct import pack
+from typing import NamedTuple, TypeVar
+
+import model
+from clients.wire import Api, Connection, Lost, Reader
+from nodes import BROKER_PORT, Cluster
+from story import Partition, Placement
+
+METADATA = Api("Metadata", 3, 5)
+LOOK_S = 0.5
+
+Found = TypeVar("Found")
+
+
+class State(NamedTuple):
+    leader: int
+    replicas: tuple[int, ...]
+    in_sync: tuple[int, ...]
+
+
+class View(NamedTuple):
+    brokers: list[int]
+    controller: int
+    partitions: dict[Partition, State]
+
+    def behind(self) -> dict[Partition, State]:
+        return {name: state for name, state in self.partitions.items()
+                if state.leader < 0 or sorted(state.in_sync) != sorted(state.replicas)}
+
+
+def until(look: Callable[[], Found], limit_s: float, every_s: float = LOOK_S) -> Found:
+    """Returns the first result that is true, or the last one."""
+    end = time.monotonic() + limit_s
+    while not (found := look()) and time.monotonic() < end:
+        time.sleep(every_s)
+    return found
+
+
+def _give_up() -> None:
+    raise Lost()
+
+
+def _read(answer: Reader) -> View:
+    answer.take(">i")
+    brokers = [(answer.number(">i"), answer.string(), answer.take(">i"), answer.string())[0]
+               for _ in answer.structures()]
+    answer.string()
+    controller, partitions = answer.number(">i"), {}
+    for _ in answer.structures():
+        _, topic, _ = answer.take(">h"), answer.string(), answer.take(">b")
+        for _ in answer.structures():
+            index, leader = answer.take(">2xii")
+            partitions[topic, index] = State(leader, tuple(answer.numbers()),
+                                             tuple(answer.numbers()))
+            answer.numbers()
+    return View(sorted(brokers), controller, partitions)
+
+
+class Watch:
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster, self.story = cluster, cluster.story
+        self.connections: dict[int, Connection] = {}
+        self.views: dict[bytes, View] = {}  # most answers are the same
+        self.latest = View([], -1, {})
+        self.lock = threading.Lock()
+
+    def view(self, node: int) -> View | None:
+        with self.lock:
+            try:
+                if node not in self.connections:
+                    self.connections[node] = Connection((model.address(node), BROKER_PORT), "watch")
+                self.connections[node].send(METADATA, pack(">ib", -1, 0), _give_up)
+                answer = self.connections[node].receive(METADATA, _give_up)
+            except Lost:
+                if node in self.connections:
+                    self.connections.pop(node).close()
+                return None
+        if (data := answer.data[answer.at:]) not in self.views:
+            self.views[data] = _read(answer)
+        self.latest = self.views[data]
+        for name, state in self.latest.partitions.items():
+            placements = self.story.placements.setdefault(name, [])
+            if not placements or set(placements[-1].replicas) != set(state.replicas):
+                placements.append(Placement(time.monotonic(), state.replicas))
+        return self.latest
+
+    def follow(self) -> None:
+        """Keeps the story's placements up to date."""
+        while True:
+            any(self.view(node) for node in self.cluster.well())
+            time.sleep(LOOK_S)
+
+    def is_whole(self) -> bool:
+        members = sorted(self.cluster.members)
+        for node in members:
+            view = self.view(node)
+            if not view or view.brokers != members or view.behind():
+                return False
+        self.story.whole_at.append(time.monotonic())
+        return True
+
+    def _size(self, node: int, partition: Partition) -> int:
+        """The bytes of a replica's log, without the space that is reserved behind them."""
+        return sum(len(file.read_bytes().rstrip(b"\0")) for folder in self.cluster.nodes[node].folders
+                   for file in folder.glob("logs/{}-{}/*.log".format(*partition)))
+
+    def sizes(self, topic: str) -> dict[Partition, int]:
+        return {name: max(self._size(node, name) for node in state.replicas)
+                for name, state in self.latest.partitions.items() if name[0] == topic}
+
+    def has_caught_up(self, node: int, sizes: dict[Partition, int]) -> bool:
+        """A slow node may have all records, and still be kept out of the ISR."""
+        states = self.latest.partitions
+        return all(node not in states[name].replicas or self._size(node, name) >= size
+                   for name, size in sizes.items())
+
+    def trouble(self) -> str:
+        behind = [f"{topic}-{index} has {state}"
+                  for (topic, index), state in self.latest.behind().items()]
+        return (f"brokers {self.latest.brokers} of {sorted(self.cluster.members)}; "
+                + "; ".join(behind[:3]))
