@@ -1,6 +1,7 @@
 """The promises of docs/guarantees.md and docs/queues.md, as pure functions of a history."""
 from collections import Counter
 from collections.abc import Iterator
+from itertools import zip_longest
 
 from .findings import Finding
 from .history import (NO_OFFSET, Commit, Group, Partition, Queue, Record, Transaction, Write,
@@ -50,9 +51,11 @@ def _reads_stay(p: Partition, log: list[Record]) -> Findings:
     at = {record.offset: record for record in log}
     for read in p.reads:
         final = [at[offset] for offset in range(read.offset, read.end_offset) if offset in at]
-        if read.records != final:
-            yield Finding("read-changed", f"a consumer of {p} got {read.records[:4]} from offset "
-                          f"{read.offset} to {read.end_offset}, and the log has {final[:4]}")
+        for got, kept in zip_longest(read.records, final):
+            if got != kept:
+                yield Finding("read-changed", f"a consumer of {p} got {got} between the offsets "
+                              f"{read.offset} and {read.end_offset}, and the log has {kept}")
+                break
 
 
 def _in_sending_order(p: Partition, log: list[Record], promised: list[Record]) -> Findings:
