@@ -8,23 +8,31 @@ from confluent_kafka import ElectionType, TopicPartition
 from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry,
                                    ConfigResource)
 
-from millrace_cluster import until
+from millrace_cluster import SLOWER, until
 
 BINARY = os.environ.get("MILLRACE") or pathlib.Path(__file__).parents[2] / "build/gcc/millrace"
+
+
+def run_program(*words, timeout_s=120, **more):
+    """Returns the finished process, whatever its status is."""
+    return subprocess.run([BINARY, *map(str, words)], capture_output=True, text=True,
+                          timeout=timeout_s * SLOWER, check=False, **more)
 
 
 def command(cluster, name, *words, through=1, timeout_s=120):
     """millrace cluster NAME, with the configuration of node `through`."""
     properties = cluster.dir / f"node-{through}" / "server.properties"
-    return subprocess.run([BINARY, "cluster", name, properties, *map(str, words)],
-                          capture_output=True, text=True, timeout=timeout_s, check=False)
+    return run_program("cluster", name, properties, *words, timeout_s=timeout_s)
 
 
 def verify(cluster, *topics, timeout_s=120):
     """millrace cluster verify, for these topics or for all."""
     address = cluster.address(cluster.live()[-1])
-    return subprocess.run([BINARY, "cluster", "verify", *topics, "-b", address],
-                          capture_output=True, text=True, timeout=timeout_s, check=False)
+    return run_program("cluster", "verify", *topics, "-b", address, timeout_s=timeout_s)
+
+
+def doctor(cluster, node=1):
+    return run_program("doctor", "-b", cluster.address(node))
 
 
 def status(cluster, node=1):

@@ -1,7 +1,6 @@
 """Grows one node into three, as the manual says, and describes the result."""
 import json
 import pathlib
-import subprocess
 
 import manual
 from commands import BINARY, await_voters, voters
@@ -37,11 +36,6 @@ def grow(cluster):
             cluster.await_isr(topic.name, 3)
     for command in replicate:
         manual.run(command, cluster, 1, words)
-
-
-def doctor(cluster, node=1):
-    return subprocess.run([BINARY, "doctor", "-b", cluster.address(node)], capture_output=True,
-                          text=True, timeout=60, check=False).stdout
 
 
 def shape(cluster):

@@ -77,6 +77,11 @@ class Load(threading.Thread):
             self.join()
         self.producer.flush(60 * SLOWER)
 
+    def check(self, bootstrap):
+        """No record has failed, and the topic has each acknowledged one as it should."""
+        assert self.fatal is None and not self.failures
+        check_history(self.acks, read_all(bootstrap, self.topic, self.partitions))
+
     def await_acks(self, after_s=0, timeout_s=30):
         """Waits until every partition has acknowledged a record that was sent after `after_s`."""
         wanted, checked = set(range(self.partitions)), 0
@@ -101,6 +106,18 @@ class Load(threading.Thread):
         longest = {k: max((b - a for a, b in zip(t, t[1:] + [end_s])), default=0)
                    for k, t in times.items()}
         return longest.pop(None, end_s - begin_s), max(longest.values(), default=0)
+
+
+def deliver(bootstrap, topic, records, **settings):
+    """Produces the records with librdkafka; each is a dict of its arguments. All must be
+    acknowledged. Returns {(partition, offset): value}."""
+    answers = []
+    producer = Producer({"bootstrap.servers": bootstrap, "linger.ms": 5, "log_level": 2,
+                         **{k.replace("_", "."): v for k, v in settings.items()}})
+    for record in records:
+        producer.produce(topic, **record, on_delivery=lambda *answer: answers.append(answer))
+    assert producer.flush(60 * SLOWER) == 0 and not [error for error, _ in answers if error]
+    return {(message.partition(), message.offset()): message.value() for _, message in answers}
 
 
 def read_messages(bootstrap, topic, partitions, timeout_s=60, reset="error", **settings):

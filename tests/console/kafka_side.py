@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from confluent_kafka import Consumer, TopicPartition
 from millrace_cluster import Cluster, until
-from raw import api, groups
+from raw import api
 from raw.records import batch
 
 
@@ -13,13 +13,6 @@ def write(cluster: Cluster, topic: str, values: list[bytes | None], partition: i
     """`fields`: keys, headers and timestamps, as `batch` takes them."""
     with cluster.connect(cluster.leader(topic, partition)) as conn:
         assert api.produce(conn, topic, batch(values, **fields), partition=partition).error == 0
-
-
-def commit(cluster: Cluster, group: str, topic: str, offset: int) -> None:
-    def done() -> bool:
-        with cluster.connect(cluster.coordinator(group)) as conn:
-            return groups.offset_commit(conn, group, topic, offset) == 0
-    until(done, what="a commit")
 
 
 def consumer(cluster: Cluster, group: str, client_id: str = "reader") -> contextlib.closing:

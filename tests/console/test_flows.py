@@ -1,7 +1,7 @@
 """An operator's work from beginning to end. Kafka clients check what the console did."""
 
 from browser import console_url
-from kafka_side import commit, committed, read, write
+from kafka_side import committed, read, write
 from millrace_cluster import until
 from playwright.sync_api import expect
 from raw import api
@@ -32,7 +32,7 @@ def test_create_produce_search_tail_and_reset(tab, nodes):
     write(nodes, "flow", [b"hay", b"second needle"])
     expect(tab.messages).to_contain_text("second needle")
 
-    commit(nodes, "flow-readers", "flow", 8)
+    nodes.commit("flow-readers", "flow", 8)
     tab.open("group", name="flow-readers")
     expect(tab.fact("Lag in records")).to_have_text("2")
     tab.begin("Reset offsets")

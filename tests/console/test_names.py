@@ -2,7 +2,7 @@
 import json
 
 from browser import LAPTOP, PHONE
-from kafka_side import commit, member, read, write
+from kafka_side import member, read, write
 from playwright.sync_api import expect
 
 # What a user wrote, and what the console shows. f() is undefined, so a call fails the test.
@@ -30,7 +30,7 @@ def test_a_group_of_any_name_is_listed_and_opens(tab, nodes):
     names = NAMES | {"two\nlines": r"two\nlines", " ": '" "'}
     nodes.create_topic("named")
     for offset, name in enumerate(names):
-        commit(nodes, name, "named", offset)
+        nodes.commit(name, "named", offset)
     tab.open("topic", name="named", tab="groups")
     links = [tab.main.get_by_role("link", name=shown, exact=True).get_attribute("href")
              for shown in names.values()]
@@ -59,7 +59,7 @@ def test_keys_values_headers_and_searches(tab, nodes):
 
 
 def test_group_and_client_ids_in_lists_events_and_sql(tab, nodes):
-    commit(nodes, WRITTEN, nodes.create_topic("members"), 0)
+    nodes.commit(WRITTEN, nodes.create_topic("members"), 0)
     with member(nodes, WRITTEN, "members", WRITTEN):
         for view, times in (("", 2), ("members", 2), ("why", 1)):
             tab.open("group", name=WRITTEN, tab=view)

@@ -1,7 +1,7 @@
 """Every page shows its facts, for everybody: in light and dark, on a phone, by keyboard."""
 import pytest
 from browser import Tab, console_url
-from kafka_side import commit, member, write
+from kafka_side import member, write
 from playwright.sync_api import expect
 
 NOON_MS = 1_700_049_600_000  # 2023-11-15 12:00:00 UTC
@@ -40,7 +40,7 @@ def orders(nodes):
     nodes.create_topic("stock", cleanup_policy="compact")
     write(nodes, "orders", [b'{"id": %d}' % i for i in range(3)],
           timestamps=[NOON_MS + hour * 3_600_000 for hour in range(3)])
-    commit(nodes, "billing", "orders", 1)
+    nodes.commit("billing", "orders", 1)
     with member(nodes, "billing", "orders", "billing-1"):
         yield
 
@@ -126,7 +126,7 @@ def test_the_switch_to_dark_is_remembered_or_follows_the_system(tab):
 
 def test_a_long_list_comes_in_pages_and_is_sorted_by_a_click(tab, nodes):
     for number in range(101):
-        commit(nodes, f"many-{number:03}", "orders", 3)
+        nodes.commit(f"many-{number:03}", "orders", 3)
     tab.open("groups", filter="many-")
     tab.shows("100 of 101 groups")
     tab.page.get_by_text("Next page").click()

@@ -5,6 +5,7 @@ such as segments, are three kinds: `PARTITION/N.log@first`, `@middle` and `@last
 too; `.` is the data folder itself. A kind below PARTITION has one file in each partition.
 """
 import collections
+import os
 import re
 import shutil
 import subprocess
@@ -34,6 +35,12 @@ def put_back(older, target):
     if target.is_dir():
         empty(target)
     copy(older, target)
+
+
+def flip(path, at, mask=1):
+    with open(path, "r+b") as file:
+        byte, = os.pread(file.fileno(), 1, at)
+        os.pwrite(file.fileno(), bytes([byte ^ mask]), at)
 
 
 def _numbers(path):
@@ -110,13 +117,9 @@ def do(harm, data, path, copies, random):
 def _change_bytes(harm, target, random):
     size = len(_content(target)) or target.stat().st_size
     at = int(random.random() * size)
-    with open(target, "r+b") as file:
-        if harm == "cut":
-            file.truncate(at)
-            return f"cut at byte {at} of {size}"
-        bit = random.randrange(8)
-        file.seek(at)
-        byte, = file.read(1)
-        file.seek(at)
-        file.write(bytes([byte ^ 1 << bit]))
+    if harm == "cut":
+        os.truncate(target, at)
+        return f"cut at byte {at} of {size}"
+    bit = random.randrange(8)
+    flip(target, at, 1 << bit)
     return f"flipped in bit {bit} of byte {at} of {size}"

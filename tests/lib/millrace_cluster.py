@@ -14,6 +14,7 @@ import waiting
 from calm import CALM
 from ports import port_block
 from raw import api, groups
+from raw.records import batch
 from raw.wire import AWAIT_IMAGE, Closed, Connection, Writer
 from waiting import SLOWER
 
@@ -293,13 +294,33 @@ class Cluster:
 
     def create_topic(self, name, partitions=1, replicas=3, **configs):
         """Creates the topic, and waits until every node reports leaders and full ISRs."""
+        return self._create(name, replicas, configs, partitions, replicas)
+
+    def create_on(self, name, *replicas, **configs):
+        """The same, with a list of nodes for each partition. The first of each list leads."""
+        return self._create(name, len(replicas[0]), configs, -1, -1,
+                            assignments=list(enumerate(replicas)))
+
+    def _create(self, name, isr_size, configs, *counts, **places):
         configs = {key.replace("_", "."): value for key, value in configs.items()}
-        spec = api.topic_spec(name, partitions, replicas, configs=configs)
+        spec = api.topic_spec(name, *counts, configs=configs, **places)
         with self.connect(self.live()[0]) as conn:
             answer = api.create_topics(conn, [spec])[name]
         assert answer.error == 0, f"CreateTopics {name}: {answer.error} {answer.message}"
-        self.await_isr(name, replicas)
+        self.await_isr(name, isr_size)
         return name
+
+    def write(self, topic, values, partition=0, **fields):
+        """Appends one batch with acks=all. `fields` are those of `batch`, such as keys."""
+        with self.connect(self.leader(topic, partition)) as conn:
+            assert api.produce(conn, topic, batch(values, **fields), partition=partition).error == 0
+
+    def commit(self, group, topic, offset):
+        """Commits as a consumer that is no member, and repeats that until it is acknowledged."""
+        def attempt():
+            with self.connect(self.coordinator(group), timeout_s=5) as conn:
+                return groups.offset_commit(conn, group, topic, offset) == 0
+        until(attempt, what=f"a commit of {group}")
 
 
 class Production(Cluster):

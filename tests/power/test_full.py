@@ -3,16 +3,15 @@ node recovers by itself once space is free. It is also the active controller, wi
 the same disk."""
 import contextlib
 import os
-import subprocess
 import time
 
 from confluent_kafka import TopicPartition
 from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource,
                                    ResourceType)
 
-from commands import BINARY
+from commands import run_program
 from disks import Disk
-from load import Load, check_history, read_all, read_messages
+from load import Load, read_messages
 from millrace_cluster import Production, until
 from raw import api, records
 from tiers import Tier, tier_settings
@@ -29,10 +28,7 @@ def write(cluster, node, topic, size=100):
 
 def create_on(cluster, node, name):
     """A topic of one partition with a few records. No other node can take it over."""
-    spec = api.topic_spec(name, -1, -1, assignments=[(0, [node])])
-    with cluster.connect(node) as conn:
-        assert api.create_topics(conn, [spec])[name].error == 0
-    cluster.await_isr(name, 1)
+    cluster.create_on(name, [node])
 
     def is_taken():
         """With production's timers a node may be without its lease for a moment."""
@@ -47,8 +43,7 @@ def create_on(cluster, node, name):
 
 def check_what_is_told(cluster, node):
     def told(*words):
-        return subprocess.run([BINARY, *words, "-b", cluster.address(node)], text=True,
-                              capture_output=True, timeout=60, check=False).stdout
+        return run_program(*words, "-b", cluster.address(node)).stdout
     until(lambda: "because the disk is full" in told("why", "broker", str(node)), what="the event")
     # The node may close a connection while it gives up its roles.
     until(lambda: f"BAD   broker {node} has " in told("doctor"), what="the finding")
@@ -108,8 +103,7 @@ def test_a_full_disk_refuses_and_recovers_by_itself(powered):
         cluster.await_isr(topic, 3, 90)
         until(lambda: write(cluster, cluster.leader(trimmed), trimmed) == 0, what="a record taken")
         load.finish()
-    assert load.fatal is None and not load.failures
-    check_history(load.acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
+    load.check(cluster.bootstrap())
 
 
 def test_a_disk_that_filled_while_the_store_was_gone_empties_itself(tmp_path):

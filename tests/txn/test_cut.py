@@ -151,11 +151,7 @@ def cut(cluster):
     controller = cluster.controller()
     node = others(cluster, controller)[0]
     replicas = [*others(cluster, node), node]
-    spec = api.topic_spec(name, -1, -1, assignments=[(p, replicas) for p in range(3)],
-                          configs={"min.insync.replicas": "1"})
-    with cluster.connect(controller) as conn:
-        assert api.create_topics(conn, [spec])[name].error == 0
-    cluster.await_isr(name, 3)
+    cluster.create_on(name, *[replicas] * 3, min_insync_replicas="1")
     return node, name, 0
 
 

@@ -5,9 +5,10 @@ import subprocess
 import time
 
 import pytest
+from commands import run_program
 from guarded import acl, create_acls
 from load import Load, check_history, read_all
-from machines import BINARY, machines
+from machines import machines
 from messages import ask
 from millrace_cluster import ROOT, until
 from raw import api, sasl
@@ -48,10 +49,6 @@ def _load(closed, request):
                                       **closed.login("admin", closed.password)))
 
 
-def millrace(*words):
-    return subprocess.run([BINARY, *words], capture_output=True, text=True, timeout=60, check=False)
-
-
 def topics_of_alice(cluster, node, names):
     with cluster.before_login(node) as conn:
         assert sasl.log_in(conn, "SCRAM-SHA-256", "alice", "hers") == 0
@@ -59,8 +56,8 @@ def topics_of_alice(cluster, node, names):
 
 
 def test_the_examples_ask_for_a_login_and_for_acls(closed):
-    listed = millrace("topic", "list", "-n", "-b", closed.address(2), "-F",
-                      closed.secrets / "admin.properties")
+    listed = run_program("topic", "list", "-n", "-b", closed.address(2), "-F",
+                         closed.secrets / "admin.properties")
     assert listed.stdout.split() == [TOPIC], listed.stderr
     assert topics_of_alice(closed, 3, [TOPIC, "other"]) == {TOPIC}
     with closed.before_login(1) as conn, pytest.raises(Closed):
@@ -68,7 +65,7 @@ def test_the_examples_ask_for_a_login_and_for_acls(closed):
 
 
 def test_nodes_try_their_links_for_a_restart_check(closed):
-    until(lambda: millrace("cluster", "restart-check", closed.file(2)).stdout ==
+    until(lambda: run_program("cluster", "restart-check", closed.file(2)).stdout ==
           "node 2    may stop now\n", what="a safe restart")
 
 
@@ -147,9 +144,9 @@ def test_the_authority_is_replaced_in_three_rounds(closed):
 def test_secrets_are_private_and_a_second_run_keeps_the_authority_and_the_password(tmp_path):
     def kept():
         return [(tmp_path / name).read_text() for name in ("authority.pem", "admin.properties")]
-    assert millrace("secrets", tmp_path, "1@a.example:10092, 2@[::1]:10092").returncode == 0
+    assert run_program("secrets", tmp_path, "1@a.example:10092, 2@[::1]:10092").returncode == 0
     before = kept()
-    assert millrace("secrets", tmp_path, "3@c.example,192.0.2.3").returncode == 0
+    assert run_program("secrets", tmp_path, "3@c.example,192.0.2.3").returncode == 0
     assert kept() == before
     assert not [path for path in tmp_path.iterdir() if path.stat().st_mode & 0o077]
     for node, *host in ((1, "-verify_hostname", "a.example"), (2, "-verify_ip", "::1"),
@@ -157,13 +154,13 @@ def test_secrets_are_private_and_a_second_run_keeps_the_authority_and_the_passwo
         subprocess.run(["openssl", "verify", "-x509_strict", "-CAfile", tmp_path / "authority.pem",
                         *host, tmp_path / f"node-{node}" / "node.pem"], check=True)
     (tmp_path / "authority.key").unlink()
-    assert "but no authority.key" in millrace("secrets", tmp_path, "4@d").stderr
+    assert "but no authority.key" in run_program("secrets", tmp_path, "4@d").stderr
     assert kept() == before
 
 
 @pytest.mark.parametrize("nodes", ["", "a", "1@", "x@a", "1@a b", "1@a 1@b", "1@URI:a",
                                    "4294967297@a"])
 def test_secrets_for_nodes_that_make_no_sense_are_not_made(tmp_path, nodes):
-    done = millrace("secrets", tmp_path / "new", *nodes.split())
+    done = run_program("secrets", tmp_path / "new", *nodes.split())
     assert done.returncode == 1 and "@host" in done.stderr.lower()
     assert not (tmp_path / "new").exists()

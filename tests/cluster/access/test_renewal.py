@@ -1,13 +1,12 @@
 """Certificates that end: by their date, by a revocation list, or by a renewal."""
 import os
 import ssl
-import subprocess
 import time
 
 import pytest
 
 from certificates import Authority, openssl
-from commands import BINARY
+from commands import BINARY, run_program
 from metrics import scrape, value
 from millrace_cluster import SLOWER, ScriptFailed, until
 from raw import api
@@ -74,8 +73,7 @@ class Node:
                 for name in ("SSL", "CONTROLLER")}
 
     def doctor(self):
-        return subprocess.run([BINARY, "doctor", "-b", self.cluster.address(1)], check=False,
-                              capture_output=True, text=True, timeout=60 * SLOWER).stdout
+        return run_program("doctor", "-b", self.cluster.address(1)).stdout
 
 
 @pytest.fixture(name="node")

@@ -4,7 +4,7 @@ import subprocess
 import uuid
 
 import pytest
-from commands import BINARY, command
+from commands import BINARY, command, run_program
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import (AdminClient, ScramCredentialInfo, ScramMechanism,
                                    UserScramCredentialDeletion, UserScramCredentialUpsertion)
@@ -130,8 +130,7 @@ def test_users_come_back_from_a_snapshot(make_cluster, tmp_path):
 def set_password(cluster, node, user, text):
     """Sets the password with `millrace cluster user`, as an operator does on a node."""
     properties = cluster.dir / f"node-{node}" / "server.properties"
-    return subprocess.run([BINARY, "cluster", "user", properties, user], input=text, text=True,
-                          capture_output=True, timeout=60, check=False)
+    return run_program("cluster", "user", properties, user, input=text)
 
 
 def test_an_operator_sets_a_password_on_any_node(open_nodes):

@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from commands import BINARY, command
+from commands import BINARY, command, run_program
 from millrace_cluster import until
 
 
@@ -22,8 +22,7 @@ def test_wrong_argument_is_named(tmp_path, words, said):
     properties.write_text(
         "node.id=1\nlisteners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:9093\n"
         f"controller.quorum.voters=1@127.0.0.1:9093\nlog.dirs={tmp_path}/data\n")
-    done = subprocess.run([BINARY, "cluster", words[0], properties, *words[1:]],
-                          capture_output=True, text=True, timeout=60, check=False)
+    done = run_program("cluster", words[0], properties, *words[1:])
     assert done.returncode == 1 and done.stdout == ""
     assert said in done.stderr
 

@@ -12,7 +12,7 @@ import pytest
 from confluent_kafka import Producer
 
 import manual
-from commands import BINARY, await_voters, command
+from commands import BINARY, await_voters, command, run_program
 from guarded import PASSWORDS, acl, create_acls, guarded_node
 from millrace_cluster import SLOWER, until
 
@@ -22,8 +22,7 @@ ERASE = "\r\x1b[K"
 
 def run(*words, status=0, stdin=""):
     """Returns standard output, or standard error if the command is expected to fail."""
-    done = subprocess.run([BINARY, *map(str, words)], input=stdin, capture_output=True, text=True,
-                          timeout=60 * SLOWER, check=False)
+    done = run_program(*words, input=stdin)
     assert done.returncode == status, done.stdout + done.stderr
     assert "\x1b" not in done.stdout + done.stderr, "a pipe gets no progress"
     return done.stdout + done.stderr if status else done.stdout

@@ -8,12 +8,11 @@ import shutil
 import signal
 
 import pytest
-from confluent_kafka import Producer
 
 from commands import elect_uncleanly, status
-from load import read_all
+from file_harms import flip
+from load import deliver, read_all
 from millrace_cluster import until
-from raw import api
 
 PARTITIONS = 3  # each node is the preferred leader of one
 FIRST = "00000000000000000000.log"
@@ -21,14 +20,9 @@ RARE_CHECKPOINTS = {"replica_high_watermark_checkpoint_interval_ms": 3_600_000}
 
 
 def write(cluster, topic, numbers, partitions=PARTITIONS):
-    errors = []
-    producer = Producer({"bootstrap.servers": cluster.bootstrap(), "acks": "all", "linger.ms": 5,
-                         "enable.idempotence": True, "batch.size": 16384, "log_level": 2})
-    for number in numbers:
-        for partition in range(partitions):
-            producer.produce(topic, f"{number:01000}", key="key", partition=partition,
-                             on_delivery=lambda error, _: errors.extend([error] if error else []))
-    assert producer.flush(60) == 0 and not errors
+    deliver(cluster.bootstrap(), topic, [{"value": f"{number:01000}", "key": "key", "partition": p}
+                                         for number in numbers for p in range(partitions)],
+            enable_idempotence=True, batch_size=16384)
 
 
 def expect(cluster, topic, count, partitions=PARTITIONS):
@@ -58,23 +52,13 @@ def empty(cluster, node):
 
 
 def flip_a_bit(folder):
-    with open(folder / FIRST, "r+b") as log:
-        byte = os.pread(log.fileno(), 1, 100_000)[0]
-        os.pwrite(log.fileno(), bytes([byte ^ 1]), 100_000)
-
-
-def create_on(cluster, topic, replicas, **configs):
-    spec = api.topic_spec(topic, -1, -1, assignments=[(0, replicas)],
-                          configs={k.replace("_", "."): v for k, v in configs.items()})
-    with cluster.connect(cluster.live()[0]) as conn:
-        assert api.create_topics(conn, [spec])[topic].error == 0
-    cluster.await_isr(topic, len(replicas))
+    flip(folder / FIRST, 100_000)
 
 
 def test_a_partition_says_for_which_node_it_waits(make_cluster):
     """Node 3 is behind, 4 and 5 crash, and 4 comes back empty. Nodes 1 and 2 keep the quorum."""
     cluster = make_cluster(5)
-    create_on(cluster, "t", [3, 4, 5], min_insync_replicas="2")
+    cluster.create_on("t", [3, 4, 5], min_insync_replicas="2")
     write(cluster, "t", range(100), 1)
     cluster.stop(3)
     write(cluster, "t", range(100, 300), 1)
@@ -92,7 +76,7 @@ def test_a_partition_says_for_which_node_it_waits(make_cluster):
 def test_a_sign_of_lost_records_outlives_the_next_crash(make_cluster, harm):
     """Node 3 is behind. Only node 5 has everything, and it returns last."""
     cluster = make_cluster(5, **RARE_CHECKPOINTS)
-    create_on(cluster, "t", [3, 4, 5], min_insync_replicas="2")
+    cluster.create_on("t", [3, 4, 5], min_insync_replicas="2")
     write(cluster, "t", range(100), 1)
     cluster.stop(3)
     write(cluster, "t", range(100, 300), 1)
@@ -110,7 +94,7 @@ def test_a_sign_of_lost_records_outlives_the_next_crash(make_cluster, harm):
 
 def test_an_unclean_election_takes_the_longest_log(make_cluster):
     cluster = make_cluster(5)
-    create_on(cluster, "t", [4, 5, 3], min_insync_replicas="1")
+    cluster.create_on("t", [4, 5, 3], min_insync_replicas="1")
     for node, numbers in (4, range(100)), (5, range(100, 200)), (3, range(200, 300)):
         write(cluster, "t", numbers, 1)
         cluster.stop(node)
@@ -124,7 +108,7 @@ def test_a_disk_that_was_taken_out_is_missed_at_every_start(make_cluster):
     second = cluster.dir / "node-3" / "second"
     topics = "a", "b"
     for topic in topics:
-        create_on(cluster, topic, [3, 2], min_insync_replicas="1")
+        cluster.create_on(topic, [3, 2], min_insync_replicas="1")
         write(cluster, topic, range(100), 1)
     gone, = (t for t in topics if (second / f"{t}-0").exists())
     cluster.stop(2)
@@ -146,7 +130,7 @@ def test_a_disk_that_was_taken_out_is_missed_at_every_start(make_cluster):
 def test_the_only_replica_continues_with_what_is_left_when_asked(make_cluster):
     cluster = make_cluster(3)
     for topic in "cut", "gone":
-        create_on(cluster, topic, [3], segment_bytes="1048576")
+        cluster.create_on(topic, [3], segment_bytes="1048576")
     write(cluster, "cut", range(4000), 1)
     write(cluster, "gone", range(10), 1)
     cluster.stop(3)
@@ -171,7 +155,7 @@ def test_the_only_replica_continues_with_what_is_left_when_asked(make_cluster):
 
 
 def test_the_only_replica_begins_empty_on_a_new_disk_when_asked(cluster):
-    create_on(cluster, "t", [3])
+    cluster.create_on("t", [3])
     write(cluster, "t", range(10), 1)
     cluster.kill(3)
     empty(cluster, 3)

@@ -2,10 +2,8 @@
 import time
 
 import pytest
-from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry,
-                                   ConfigResource)
 
-from commands import status
+from commands import set_topic, status
 from millrace_cluster import SLOWER, until
 from raw import api, records, wire
 from raw.records import batch
@@ -45,24 +43,14 @@ def end_offset(cluster, topic):
 # ---- a paused leader
 
 
-def led_by(cluster, name, leader):
-    """A new topic of one partition that this node leads."""
-    others = [n for n in cluster.ids() if n != leader]
-    spec = api.topic_spec(name, -1, -1, assignments=[(0, [leader, *others])],
-                          configs={"min.insync.replicas": "2"})
-    with cluster.connect(leader) as conn:
-        assert api.create_topics(conn, [spec])[name].error == 0
-    cluster.await_isr(name, 3)
-    return name
-
-
 @pytest.mark.parametrize("number", range(5))
 def test_c02_paused_leader_is_replaced_and_acknowledges_nothing_when_it_wakes(shared, number):
     """Requests wait in the socket of a paused leader, which is replaced meanwhile. In most rounds
     it is also the controller, and must not renew its own lease when it resumes."""
     controller = shared.controller()
     old = controller if number else next(n for n in shared.ids() if n != controller)
-    topic = led_by(shared, f"zombie-{number}", old)
+    topic = shared.create_on(f"zombie-{number}", [old, *(n for n in shared.ids() if n != old)],
+                             min_insync_replicas="2")
     assert produce(shared, topic, b"before", node=old).error == 0
     conns = {acks: shared.connect(old) for acks in (1, -1)}
     for conn in conns.values():
@@ -144,11 +132,7 @@ def test_c09_isr_that_shrinks_while_a_write_waits_is_20(shared):
 
 def test_c07_after_unclean_restarts_of_all_the_last_leader_leads_with_what_it_acknowledged(shared):
     """Node 2 led last; node 3 was eligible, but lacks node 2's last record."""
-    spec = api.topic_spec("dark", -1, -1, assignments=[(0, [2, 3])],
-                          configs={"min.insync.replicas": "2"})
-    with shared.connect(1) as conn:
-        assert api.create_topics(conn, [spec])["dark"].error == 0
-    shared.await_isr("dark", 2)
+    shared.create_on("dark", [2, 3], min_insync_replicas="2")
     assert produce(shared, "dark", b"of both").error == 0
     shared.kill(3)
     until(lambda: shared.seen_by(2, "dark")[0].isr == [2], what="the leader alone")
@@ -196,14 +180,6 @@ def test_c34_answer_lost_with_the_leader_is_given_again_by_the_next_one(shared):
     shared.await_isr(topic, 3)
 
 
-def set_min_isr(cluster, topic, least):
-    entry = ConfigEntry("min.insync.replicas", str(least),
-                        incremental_operation=AlterConfigOpType.SET)
-    resource = ConfigResource(ConfigResource.Type.TOPIC, topic, incremental_configs=[entry])
-    admin = AdminClient({"bootstrap.servers": cluster.bootstrap()})
-    admin.incremental_alter_configs([resource])[resource].result(10)
-
-
 def test_c34_what_was_under_way_behind_a_refused_batch_is_no_gap(shared):
     """The cause of the refusal disappears between two batches of one producer."""
     topic = shared.create_topic("behind", min_insync_replicas="3")
@@ -215,7 +191,7 @@ def test_c34_what_was_under_way_behind_a_refused_batch_is_no_gap(shared):
         first, second, third = (batch([b"x"], producer=(pid.id, pid.epoch, n)) for n in range(3))
         assert api.produce(conn, topic, first, acks=1).error == 0
         assert api.produce(conn, topic, second).error == 19
-        set_min_isr(shared, topic, 2)
+        set_topic(shared.bootstrap(), topic, "min.insync.replicas", "2")
         time.sleep(1.1)  # a refusal that waits behind other answers reaches the client this late
         assert api.produce(conn, topic, third, acks=1).error == 6
         until(lambda: api.produce(conn, topic, third, acks=1).error == 45, 10, "the truth")

@@ -8,7 +8,7 @@ import time
 import pytest
 from confluent_kafka import Producer
 
-from load import Load, check_history, read_all
+from load import Load
 from millrace_cluster import until
 from raw import admin, api, wire
 from raw.records import batch, batches
@@ -17,6 +17,7 @@ NOT_LEADER, TIMED_OUT, PREFERRED_NOT_AVAILABLE, NOT_NEEDED = 6, 7, 80, 84
 SYNC_MS = 100
 HELD_MS = 500  # the followers stay behind on a slow machine, and still make progress
 PADDING = bytes(50000)  # it fills the window, so a follower gets one for each sync
+ON_NODE_1 = [[1, 2, 3]] * 2  # the replicas of two partitions that node 1 leads
 SETTINGS = {"replica_fetch_response_max_bytes": 40000, "log_journal_bytes": 0}
 
 
@@ -35,14 +36,6 @@ def delays(tmp_path_factory):
         patch.setenv("SLOW_SYNCS", str(folder))
         patch.setenv("ASAN_OPTIONS", "verify_asan_link_order=0", prepend=":")
         yield
-
-
-def create(cluster, topic):
-    """Node 1 leads both partitions."""
-    spec = api.topic_spec(topic, -1, -1, assignments=[(0, [1, 2, 3]), (1, [1, 2, 3])])
-    with cluster.connect(1) as conn:
-        assert api.create_topics(conn, [spec])[topic].error == 0
-    cluster.await_isr(topic, 3)
 
 
 def values(cluster, topic, partition=0):
@@ -70,7 +63,7 @@ def run_ahead(cluster, conn, topic, count, sync_ms):
 def followers_behind(cluster, topic, count=15, sync_ms=SYNC_MS):
     """Yields a connection to the leader, which is `count` slow syncs ahead. All records must be
     there afterwards."""
-    create(cluster, topic)
+    cluster.create_on(topic, *ON_NODE_1)
     with cluster.connect(1, timeout_s=60) as conn:
         acked = run_ahead(cluster, conn, topic, count, sync_ms)
         yield conn
@@ -116,7 +109,7 @@ def test_batches_wait_for_the_next_leader_and_keep_their_order(shared):
             [0, 1], lambda p: w.i32(p).bytes(batch([b"first"]))))
         bodies = [w.done(), api.produce_body("parked", batch([b"second"]), partition=1)]
         numbers = [conn.send(wire.PRODUCE, 7, body) for body in bodies]
-        create(shared, "another-change")
+        shared.create_on("another-change", *ON_NODE_1)
         delay_syncs(shared, "parked", SYNC_MS)
         answers = [conn.receive(wire.PRODUCE, 7, number) for number in numbers]
         assert api.read_produce(answers[0], 7).error == NOT_LEADER
@@ -126,7 +119,7 @@ def test_batches_wait_for_the_next_leader_and_keep_their_order(shared):
 
 
 def test_idempotent_producer_goes_on_through_elections(shared):
-    create(shared, "steady")
+    shared.create_on("steady", *ON_NODE_1)
     with Load(shared.bootstrap(), "steady", 2) as load, shared.connect(3) as conn:
         for replicas in ([2, 3, 1], [3, 1, 2], [1, 2, 3]) * 2:
             load.await_acks(time.monotonic())
@@ -135,14 +128,13 @@ def test_idempotent_producer_goes_on_through_elections(shared):
             assert admin.elect_preferred(conn, "steady", [0]) == {0: 0}
             load.await_acks(time.monotonic())
             print(f"the pause took {load.longest_gap(begin, time.monotonic())[1] * 1000:.0f} ms")
-    assert load.fatal is None and not load.failures
-    check_history(load.acks, read_all(shared.bootstrap(), "steady", 2))
+    load.check(shared.bootstrap())
 
 
 def test_transaction_that_ends_during_a_handover_gets_its_marker(shared):
     producer = Producer({"bootstrap.servers": shared.bootstrap(), "transactional.id": "ends"})
     producer.init_transactions(60)
-    create(shared, "marked")
+    shared.create_on("marked", *ON_NODE_1)
     producer.begin_transaction()
     producer.produce("marked", b"inside", partition=0)
     assert producer.flush(60) == 0
@@ -159,7 +151,7 @@ def test_transaction_that_ends_during_a_handover_gets_its_marker(shared):
 
 
 def test_election_is_called_off_if_the_successor_stands_still(shared):
-    create(shared, "kept")
+    shared.create_on("kept", *ON_NODE_1)
     with shared.connect(1, timeout_s=60) as conn:
         successor, third = (3, 2) if shared.controller() == 2 else (2, 3)
         prefer(conn, "kept", [successor, 1, third])

@@ -44,11 +44,7 @@ def offline_replicas(cluster, node, topic):
 
 def test_a_failed_replica_is_reported_once_and_passed_over_by_hand(make_cluster):
     cluster = make_cluster(3)
-    spec = api.topic_spec("t", -1, -1, assignments=[(0, [2, 3])],
-                          configs={"min.insync.replicas": "1"})
-    with cluster.connect(1) as conn:
-        assert api.create_topics(conn, [spec])["t"].error == 0
-    cluster.await_isr("t", 2)
+    cluster.create_on("t", [2, 3], min_insync_replicas="1")
     cluster.kill(3)
     until(lambda: cluster.seen_by(2, "t")[0].isr == [2], what="the leader alone in sync")
     fill(cluster, 2, "t")

@@ -1,13 +1,12 @@
 """A node that is still loading its logs after a crash answers requests, but serves no records."""
 import contextlib
-import subprocess
 import threading
 import time
 
 import pytest
 from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
 
-from commands import BINARY
+from commands import run_program
 from load import Load, check_history, read_all
 from metrics import scrape
 from millrace_cluster import SLOWER, until
@@ -85,8 +84,7 @@ def test_c16_clients_of_a_recovering_node_are_sent_to_the_others(make_cluster):
             assert consume(cluster.address(node), "meanwhile", 1) == [b"one"]
         cluster.await_isr(topic, 3)
         load.await_acks(time.monotonic())
-    assert load.fatal is None and not load.failures
-    check_history(load.acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
+    load.check(cluster.bootstrap())
 
 
 def test_c16_clients_of_a_single_recovering_node_wait_until_it_is_done(make_cluster):
@@ -120,8 +118,7 @@ def test_doctor_does_not_blame_the_disk_of_a_node_that_loads_its_logs(make_clust
     cluster.kill(1)
     with held_up(cluster, 1):
         start_loading(cluster, 1)
-        done = subprocess.run([BINARY, "doctor", "-b", cluster.bootstrap()],
-                              capture_output=True, text=True, timeout=60, check=False)
+        done = run_program("doctor", "-b", cluster.bootstrap())
     assert done.returncode == 1
     assert "broker 1 is still loading its logs" in done.stdout and "cannot use" not in done.stdout
 
@@ -171,9 +168,7 @@ def test_stop_in_the_middle_of_a_recovery_leaves_it_to_the_next_start(make_clust
 def test_controller_that_recovers_does_its_work_for_the_others(make_cluster):
     """After all nodes were killed, node 3 recovers first. The quorum's leader is still loading."""
     cluster = make_cluster(3)
-    with cluster.connect(1) as conn:
-        spec = api.topic_spec("elsewhere", -1, -1, assignments=[(0, [3])])
-        assert api.create_topics(conn, [spec])["elsewhere"].error == 0
+    cluster.create_on("elsewhere", [3])
     assert deliver(cluster.bootstrap(), "elsewhere", b"before")()
     for node in cluster.ids():
         cluster.kill(node)

@@ -109,8 +109,7 @@ def test_b14_c10_c15_rolling_restart_leaves_no_partition_without_a_leader(shared
     after = epochs(shared, names)
     assert all(after[partition] >= epoch for partition, epoch in before.items()), "epochs went back"
     assert leaders.looks > 10 and leaders.longest_s < LEADERLESS_S * SLOWER
-    assert load.fatal is None and not load.failures
-    check_history(load.acks, read_all(shared.bootstrap(), loaded, 6))
+    load.check(shared.bootstrap())
 
 
 def test_c32_c36_producers_that_must_retry_keep_their_order_without_gaps_or_doubles(shared):

@@ -61,12 +61,9 @@ def test_c11_stop_loses_nothing_that_the_leader_alone_acknowledged(shared):
 def test_c11_stop_hands_nothing_to_a_follower_that_lacks_records(shared):
     """The follower is paused. A replica that lacks records acknowledged with acks=1 must not become
     the next leader."""
-    spec = api.topic_spec("lagging", -1, -1, assignments=[(0, [1, 2])],
-                          configs={"min.insync.replicas": "1"})
+    shared.create_on("lagging", [1, 2], min_insync_replicas="1")
     kept = [b"first", b"second", b"third"]
     with shared.connect(1) as conn:
-        assert api.create_topics(conn, [spec])["lagging"].error == 0
-        shared.await_isr("lagging", 2)
         shared.pause(2)
         for value in kept: # the follower's waiting fetch may still get the first one
             assert api.produce(conn, "lagging", batch([value]), acks=1).error == 0

@@ -27,14 +27,6 @@ def settings():
     return SETTINGS
 
 
-def commit(cluster, group, topic, offset):
-    """Commits as a consumer that is not a group member, and retries until it is acknowledged."""
-    def attempt():
-        with cluster.connect(cluster.coordinator(group), timeout_s=5) as conn:
-            return groups.offset_commit(conn, group, topic, offset) == 0
-    until(attempt, what="a commit")
-
-
 def told(cluster, node, group, topic):
     """Returns the offset that this node reports, or None if it is not the active coordinator."""
     try:
@@ -61,7 +53,7 @@ def test_c13_offset_committed_before_a_kill_is_told_exactly_from_then_on(shared)
     topic = shared.create_topic("exactly", min_insync_replicas="2")
     group = "exactly"
     for number in range(1, ROUNDS + 1):
-        commit(shared, group, topic, number)
+        shared.commit(group, topic, number)
         victim = shared.coordinator(group)
         shared.kill(victim)
         ask_until_told(shared, shared.live(), group, topic, number)
@@ -76,7 +68,7 @@ def test_c13_offset_committed_before_a_kill_is_told_exactly_from_then_on(shared)
 def test_c13_offset_committed_before_all_were_killed_is_told_exactly(shared):
     topic = shared.create_topic("all-gone", min_insync_replicas="2")
     for number in range(1, ROUNDS + 1):
-        commit(shared, "all-gone", topic, number)
+        shared.commit("all-gone", topic, number)
         for node in shared.ids():
             shared.kill(node)
         starting = threading.Thread(target=shared.up_again)
@@ -126,7 +118,7 @@ def test_who_asks_a_coordinator_without_lease_is_answered_when_it_has_one_again(
     """The election has one session timeout. After that, the node sends its clients away."""
     cluster = make_cluster(3, **SETTINGS, broker_session_timeout_ms=3000)
     topic = cluster.create_topic("no-lease", min_insync_replicas="2")
-    commit(cluster, "no-lease", topic, 7)
+    cluster.commit("no-lease", topic, 7)
     coordinator = cluster.coordinator("no-lease")
     others = [n for n in cluster.ids() if n != coordinator]
     question = wire.OFFSET_FETCH, 7, groups.offset_fetch_body("no-lease", {topic: [0]}, 7)
@@ -148,7 +140,7 @@ def test_who_leaves_or_deletes_a_group_need_not_ask_twice(make_cluster):
     until its session times out, and no client can commit for the group meanwhile."""
     cluster = make_cluster(3, **SETTINGS, broker_session_timeout_ms=6000)
     topic = cluster.create_topic("unwanted", min_insync_replicas="2")
-    commit(cluster, "unwanted", topic, 7)
+    cluster.commit("unwanted", topic, 7)
     coordinator = cluster.coordinator("unwanted")
     others = [n for n in cluster.ids() if n != coordinator]
     with cluster.connect(coordinator) as conn, cluster.connect(coordinator) as second:

@@ -5,7 +5,7 @@ import subprocess
 
 from confluent_kafka import Producer
 
-from commands import BINARY
+from commands import BINARY, run_program
 from console_api import Api
 from messages import ask
 from metrics import scrape, value
@@ -14,8 +14,7 @@ from raw import api, groups, records
 
 
 def why(cluster, group):
-    return subprocess.run([BINARY, "why", "group", group, "-b", cluster.bootstrap()], text=True,
-                          capture_output=True, timeout=60, check=False).stdout
+    return run_program("why", "group", group, "-b", cluster.bootstrap()).stdout
 
 
 def test_partitions_without_a_commit_are_shown_with_their_records(make_cluster):

@@ -28,16 +28,9 @@ def await_state(cluster, wanted):
     until(lambda: state() == wanted, what=f"the offsets {wanted}")
 
 
-def commit(cluster, group, topic, offset):
-    def attempt():
-        with cluster.connect(cluster.coordinator(group)) as conn:
-            return groups.offset_commit(conn, group, topic, offset) == 0
-    until(attempt, what="a commit")
-
-
 def test_it_costs_nothing_until_a_client_asks_and_takes_no_records(make_cluster):
     cluster = make_cluster(1, auto_create_topics_enable="false")
-    commit(cluster, "early", cluster.create_topic("a", replicas=1), 1)
+    cluster.commit("early", cluster.create_topic("a", replicas=1), 1)
     with cluster.connect(1) as conn:
         assert [t.name for t in api.metadata(conn, None).topics] == ["a"]
         found, = api.metadata(conn, [TOPIC]).topics
@@ -52,14 +45,14 @@ def test_offsets_of_transactions_and_deleted_topics(make_cluster):
     for name in ("a", "b", TOPIC):
         cluster.create_topic(name, replicas=1)
     with cluster.connect(1) as conn:
-        commit(cluster, "plain", "a", 1)
+        cluster.commit("plain", "a", 1)
         made = ask(conn, "InitProducerId", 3, transactional_id="t", transaction_timeout_ms=60000)
         me = {"transactional_id": "t", "producer_id": made["producer_id"],
               "producer_epoch": made["producer_epoch"]}
         assert ask(conn, "AddOffsetsToTxn", 3, group_id="exact", **me)["error_code"] == 0
         ask(conn, "TxnOffsetCommit", 3, group_id="exact", topics=[
             {"name": "b", "partitions": [{"partition_index": 0, "committed_offset": 9}]}], **me)
-        commit(cluster, "plain", "a", 2)
+        cluster.commit("plain", "a", 2)
         await_state(cluster, {("plain", "a"): 2})
         assert ask(conn, "EndTxn", 3, committed=True, **me)["error_code"] == 0
         await_state(cluster, {("plain", "a"): 2, ("exact", "b"): 9})
@@ -72,13 +65,13 @@ def test_a_leader_writes_what_changed_while_it_was_down_and_nothing_else(cluster
     cluster.create_topic("a")
     cluster.create_topic(TOPIC, replicas=1)
     for group in ("kept", "moved", "deleted"):
-        commit(cluster, group, "a", 1)
+        cluster.commit(group, "a", 1)
     await_state(cluster, {(group, "a"): 1 for group in ("kept", "moved", "deleted")})
     leader = cluster.leader(TOPIC)
     cluster.kill(leader)
     until(lambda: leader not in cluster.active(leader % 3 + 1), what="the fencing")
-    commit(cluster, "moved", "a", 2)
-    commit(cluster, "new", "a", 3)
+    cluster.commit("moved", "a", 2)
+    cluster.commit("new", "a", 3)
 
     def delete():
         with cluster.connect(cluster.coordinator("deleted")) as conn:

@@ -236,9 +236,7 @@ def test_large_frames_that_never_end_take_no_memory_until_they_come(target):
 
 def test_requests_that_never_end_keep_the_memory_from_nobody_for_long(target):
     """Together the connections reserve all of queued.max.request.bytes, then stop sending."""
-    with target.connect(2) as conn:
-        spec = api.topic_spec("starved", -1, -1, assignments=[(0, [1, 2, 3])])
-        assert api.create_topics(conn, [spec])["starved"].error == 0
+    target.create_on("starved", [1, 2, 3])
     sizes = [REQUEST_MAX - 1] * 5 + [1 << shift for shift in range(23, 8, -1)]
     conns = [target.connect(1) for _ in sizes]
     for conn, size in zip(conns, sizes):

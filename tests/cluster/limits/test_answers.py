@@ -52,10 +52,8 @@ def test_leader_that_does_not_know_its_end_yet_tells_old_clients_to_ask_again(ma
     """One of three replicas is paused, and the leader dies before the last record has reached all
     of them."""
     cluster = make_cluster(4, **PAUSED_STAY)
-    spec = api.topic_spec("t", -1, -1, assignments=[(0, [1, 2, 4])])
+    cluster.create_on("t", [1, 2, 4])
     with cluster.connect(1) as conn:
-        assert api.create_topics(conn, [spec])["t"].error == 0
-        cluster.await_isr("t", 3)
         cluster.pause(4)
         assert api.produce(conn, "t", batch([b"x"]), acks=1).error == 0
     until(lambda: log_size(cluster, 2, "t") > 0, what="the record on node 2")

@@ -10,7 +10,6 @@ import crowds
 import metrics
 from millrace_cluster import until
 from raw import api, consumer_groups, groups, wire
-from raw.records import batch
 from same_metadata import assert_same_metadata, tables_of
 
 IDLE = 150
@@ -37,14 +36,9 @@ def reads(cluster, topic):
                for node in cluster.ids())
 
 
-def produce(cluster, topic, partition):
-    with cluster.connect(cluster.leader(topic, partition)) as conn:
-        assert api.produce(conn, topic, batch([b"news"]), partition=partition).error == 0
-
-
 def produce_to_all_leaders(cluster):
     for partition in [0, 1, 2] * 3:
-        produce(cluster, "busy", partition)
+        cluster.write("busy", [b"news"], partition)
 
 
 def reads_at_rest(cluster, topic):
@@ -57,7 +51,7 @@ def reads_at_rest(cluster, topic):
 
 def test_records_and_topics_come_and_go_without_a_look_at_idle_partitions(shared, idle):
     before = reads_at_rest(shared, idle)
-    produce(shared, shared.create_topic("passing", 3), 0)
+    shared.write(shared.create_topic("passing", 3), [b"news"], 0)
     with shared.connect(1) as conn:
         assert api.delete_topics(conn, ["passing"]) == {"passing": 0}
     produce_to_all_leaders(shared)
@@ -66,7 +60,7 @@ def test_records_and_topics_come_and_go_without_a_look_at_idle_partitions(shared
 
 def test_a_record_and_its_deletion_wake_the_followers_of_that_partition_only(shared, idle):
     before = reads_at_rest(shared, idle)
-    produce(shared, idle, 0)
+    shared.write(idle, [b"news"], 0)
     assert reads_at_rest(shared, idle) - before < IDLE / 3
     with shared.connect(shared.leader(idle)) as conn:
         assert api.delete_records(conn, idle, 1) == (1, 0)
@@ -82,7 +76,7 @@ def test_a_consumers_session_reads_only_the_partitions_with_news(shared, idle):
         assert reads(shared, idle) == before
         sent = conn.send(wire.FETCH, VERSION,
                          api.fetch_body([], VERSION, session=(session, 3), max_wait_ms=200_000))
-        produce(shared, idle, mine[-1])
+        shared.write(idle, [b"news"], mine[-1])
         [news] = api.read_fetch(conn.receive(wire.FETCH, VERSION, sent), VERSION).partitions
     assert b"news" in news.records
 

@@ -6,7 +6,7 @@ import time
 import pytest
 
 from commands import BINARY, command
-from load import Load, check_history, read_all
+from load import Load
 from messages import ask
 from millrace_cluster import until
 
@@ -37,8 +37,7 @@ def test_c61_drained_broker_gives_everything_away_under_load_and_goes(cluster):
         cluster.stop(4)
         load.await_acks(time.monotonic())
     cluster.await_isr(topic, 3)
-    assert load.fatal is None and not load.failures
-    check_history(load.acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
+    load.check(cluster.bootstrap())
     # The id is free again after `drain --cancel`. The broker's log explains this.
     cluster.start_only(4)
     until(lambda: cluster.log(4).count("drain FILE 4 --cancel") == 2, what="the way back")
@@ -98,8 +97,7 @@ def test_c61_dead_broker_is_drained_and_its_replicas_are_made_anew(make_cluster)
         assert carried(cluster, topic, 4) == 0
         load.await_acks(time.monotonic())
     cluster.await_isr(topic, 3)
-    assert load.fatal is None and not load.failures
-    check_history(load.acks, read_all(cluster.bootstrap(), topic, 8))
+    load.check(cluster.bootstrap())
 
 
 def test_c61_drain_is_refused_with_the_reason(shared):

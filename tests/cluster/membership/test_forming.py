@@ -3,11 +3,9 @@ import shutil
 
 import pytest
 
-from commands import await_voters, command
-from growing import doctor, name_three_voters
+from commands import await_voters, command, doctor
+from growing import name_three_voters
 from millrace_cluster import until
-from raw import api
-from raw.records import batch
 
 ID = "bWlsbHJhY2UtdGVzdHMtMg"
 SECOND = "belongs to a second cluster with the same cluster id"
@@ -15,8 +13,7 @@ SECOND = "belongs to a second cluster with the same cluster id"
 
 def write_orders(cluster, replicas):
     cluster.create_topic("orders", 1, replicas)
-    with cluster.connect(cluster.leader("orders")) as conn:
-        assert api.produce(conn, "orders", batch([b"an order"])).error == 0
+    cluster.write("orders", [b"an order"])
 
 
 def has_orders(cluster, node):
@@ -86,7 +83,7 @@ def test_two_clusters_with_one_id_both_say_so_and_keep_their_data(make_cluster, 
     await_line(cluster, 1, SECOND)
     until(lambda: f"node 1 {SECOND}" in cluster.log(2) + cluster.log(3), what="the other side")
     for node in (1, 2, 3) if first_size == 1 else (2, 3):  # one of three voters does not serve
-        until(lambda n=node: SECOND in doctor(cluster, n), what=f"the finding of node {node}")
+        until(lambda n=node: SECOND in doctor(cluster, n).stdout, what=f"node {node}'s finding")
         until(lambda n=node: SECOND in command(cluster, "status", through=n).stdout,
               what=f"the status of node {node}")
         assert command(cluster, "status", through=node).returncode == 1

@@ -138,6 +138,5 @@ def test_c68_three_voters_grow_to_five_and_back_while_leaders_are_killed(make_cl
             cluster.start(killed)
             await_voters(cluster, count)
             load.await_acks(time.monotonic())
-    assert load.fatal is None and not load.failures
-    check_history(load.acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
+    load.check(cluster.bootstrap())
     assert command(cluster, "voters", 4).returncode == 1, "an even number"

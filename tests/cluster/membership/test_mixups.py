@@ -12,7 +12,6 @@ from load import Load
 from millrace_cluster import ScriptFailed, until
 from ports import port_block
 from raw import api
-from raw.records import batch
 
 BINARY = os.environ.get("MILLRACE", "millrace")
 
@@ -42,8 +41,7 @@ def contents(folder):
 def filled(cluster, topic):
     """Creates a topic with one record, stops the node, and returns its data folder."""
     cluster.create_topic(topic, replicas=1)
-    with cluster.connect(cluster.leader(topic)) as conn:
-        assert api.produce(conn, topic, batch([b"kept"])).error == 0
+    cluster.write(topic, [b"kept"])
     cluster.stop(1)
     return cluster.data(1)
 

@@ -12,7 +12,7 @@ import tempfile
 
 import pytest
 
-from commands import BINARY
+from commands import BINARY, run_program
 from millrace_cluster import until
 from name_server import NameServer
 from network import HOME, Network, ip, mac
@@ -154,9 +154,7 @@ def new_address(folder):
 
 
 def restart_check(cluster, node):
-    return subprocess.run(
-        [BINARY, "cluster", "restart-check", str(node), "-b", cluster.address(node)],
-        capture_output=True, text=True, check=False)
+    return run_program("cluster", "restart-check", str(node), "-b", cluster.address(node))
 
 
 def readiness(cluster, node):

@@ -1,6 +1,6 @@
 """A cluster that grew equals one that began at that size."""
-from commands import await_voters, command, voters
-from growing import doctor, grow, name_three_voters, shape
+from commands import await_voters, command, doctor, voters
+from growing import grow, name_three_voters, shape
 from millrace_cluster import until
 from queue_member import Queue
 from raw import api
@@ -34,7 +34,7 @@ def test_cluster_that_grew_by_the_manual_equals_one_that_began_with_three(make_c
     except AssertionError:
         print(f"grown: {shape(cluster)}\nwanted: {wanted}")
         raise
-    assert "only voter" not in doctor(cluster)
+    assert "only voter" not in doctor(cluster).stdout
 
     cluster.kill(1)
     with cluster.connect(cluster.await_leader("orders", other_than=1)) as conn:
@@ -49,7 +49,7 @@ def test_chosen_number_of_voters_stays_and_the_cluster_can_shrink_again(make_clu
     name_three_voters(cluster)
     cluster.up_again()
     cluster.await_isr("__consumer_offsets", 3)
-    assert "node 1 is the only voter" in doctor(cluster)
+    assert "node 1 is the only voter" in doctor(cluster).stdout
     check = command(cluster, "restart-check", "--wait")
     assert check.returncode == 0 and "this node is the only voter" in check.stdout
     drained = command(cluster, "drain", 3)

@@ -20,11 +20,8 @@ def raft(cluster, node):
 
 
 def commit(cluster, topic, offsets):
-    def attempt(offset):
-        with cluster.connect(cluster.coordinator("group")) as conn:
-            return groups.offset_commit(conn, "group", topic, offset) == 0
     for offset in offsets:
-        until(lambda o=offset: attempt(o), what="a committed offset")
+        cluster.commit("group", topic, offset)
 
 
 def committed(cluster, topic):
@@ -38,14 +35,6 @@ def committed(cluster, topic):
 def followers(cluster):
     leader = cluster.controller()
     return leader, *(node for node in cluster.ids() if node != leader)
-
-
-def flip(path, at):
-    with open(path, "r+b") as file:
-        file.seek(at)
-        byte, = file.read(1)
-        file.seek(at)
-        file.write(bytes([byte ^ 1]))
 
 
 def test_voter_from_an_old_copy_joins_again(cluster, tmp_path):
@@ -69,12 +58,12 @@ def test_voter_from_an_old_copy_joins_again(cluster, tmp_path):
 
 def damage_last_entry(folder):
     path, = (p for p in folder.glob("open-*") if p.read_bytes().strip(b"\0"))
-    flip(path, len(path.read_bytes().rstrip(b"\0")) - 1)
+    file_harms.flip(path, len(path.read_bytes().rstrip(b"\0")) - 1)
 
 
 def damage_vote(folder):
     """libraft uses the file with the higher version, and the term follows the version."""
-    flip(max(folder.glob("metadata*"), key=lambda p: p.read_bytes()[15:7:-1]), 23)
+    file_harms.flip(max(folder.glob("metadata*"), key=lambda p: p.read_bytes()[15:7:-1]), 23)
 
 
 @pytest.mark.parametrize("damage", [damage_last_entry, damage_vote])
@@ -107,7 +96,7 @@ def test_leader_does_not_send_a_snapshot_that_was_damaged_on_its_disk(make_clust
     index = cluster.log(leader).rpartition("metadata snapshot index=")[2].split()[0]
     meta = until(lambda: list(raft(cluster, leader).glob(f"snapshot-*-{index}-*.meta")))[0]
     until(meta.with_suffix("").exists, what="the snapshot")
-    flip(meta.with_suffix(""), 1000)
+    file_harms.flip(meta.with_suffix(""), 1000)
     cluster.start(node)
     assert "the metadata snapshot is damaged" in cluster.log(leader)
     assert_same_metadata(cluster)
@@ -121,7 +110,7 @@ def test_bit_that_flips_in_the_database_of_a_running_node_is_not_served(cluster)
     cluster.wanted_down.add(node)
     wal = cluster.data(node) / "quorum" / "metadata.db-wal"
     until(lambda: text.encode() in wal.read_bytes(), what="the row")
-    flip(wal, wal.read_bytes().rindex(text.encode()))
+    file_harms.flip(wal, wal.read_bytes().rindex(text.encode()))
     with contextlib.suppress(Closed, OSError), cluster.connect(node) as conn:
         assert groups.offset_fetch(conn, "group", {topic: [0]})[topic, 0].text == text
     until(lambda: not cluster.pid(node), what="its stop")

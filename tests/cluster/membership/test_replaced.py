@@ -6,10 +6,9 @@ import time
 import pytest
 
 from commands import await_voters, command, set_topic
-from load import Load, check_history, read_all
+from load import Load
 from millrace_cluster import until
 from raw import api
-from raw.records import batch
 
 PARTITIONS = 6
 BOUND_S = 30
@@ -21,11 +20,6 @@ def identity(cluster, node):
     raft = re.search(r"raft.id=(\d+)", (folder / "quorum" / "quorum.properties").read_text())
     disk = re.search(r"directory.id=(\S+)", (folder / "meta.properties").read_text())
     return raft.group(1), disk.group(1)
-
-
-def produce(cluster, topic, value):
-    with cluster.connect(cluster.leader(topic)) as conn:
-        return api.produce(conn, topic, batch([value])).error
 
 
 @pytest.mark.parametrize("role", ["follower", "controller"])
@@ -47,8 +41,7 @@ def test_c06_replaced_node_has_another_identity_and_is_filled_in_time(shared, ro
         until(lambda: "this node votes" in shared.log(node), what="its vote")
         shared.kill(node % 3 + 1)  # now the cluster needs its vote and its records
         load.await_acks(time.monotonic())
-    assert load.fatal is None and not load.failures
-    check_history(load.acks, read_all(shared.bootstrap(), topic, PARTITIONS))
+    load.check(shared.bootstrap())
 
 
 @pytest.mark.parametrize("named", [{}, {"cluster_id": "bWlsbHJhY2UtdGVzdHMtMg"}])
@@ -76,15 +69,11 @@ def test_c06_replaced_first_node_of_a_cluster_that_grew_begins_no_other_one(make
 def test_replaced_disk_of_the_last_in_sync_does_not_empty_the_others(make_cluster):
     """Four nodes, so that the quorum outlives the partition: 4 leads, 1 falls behind."""
     cluster = make_cluster(4)
-    spec = api.topic_spec("last", -1, -1, assignments=[(0, [4, 1])],
-                          configs={"min.insync.replicas": "1"})
-    with cluster.connect(2) as conn:
-        assert api.create_topics(conn, [spec])["last"].error == 0
-    cluster.await_isr("last", 2)
-    assert produce(cluster, "last", b"of both") == 0
+    cluster.create_on("last", [4, 1], min_insync_replicas="1")
+    cluster.write("last", [b"of both"])
     cluster.kill(1)
     until(lambda: cluster.seen_by(2, "last")[0].isr == [4], what="the leader alone")
-    assert produce(cluster, "last", b"of one") == 0
+    cluster.write("last", [b"of one"])
     cluster.kill(4)
     shutil.rmtree(cluster.data(4))
     cluster.start(1)

@@ -3,14 +3,11 @@ import subprocess
 
 from commands import BINARY, command
 from millrace_cluster import until
-from raw import api
 
 
 def test_node_may_stop_when_the_others_are_back(make_cluster):
     cluster = make_cluster(3)
-    with cluster.connect(1) as conn:
-        spec = api.topic_spec("orders", 1, 3, configs={"min.insync.replicas": "2"})
-        assert api.create_topics(conn, [spec])["orders"].error == 0
+    cluster.create_topic("orders", min_insync_replicas="2")
     until(lambda: command(cluster, "restart-check", 2).returncode == 0, what="all in sync")
     cluster.stop(3)
     refused = command(cluster, "restart-check", through=2)

@@ -2,7 +2,7 @@
 import time
 
 from commands import await_voters, command, voters
-from load import Load, check_history, read_all
+from load import Load
 from millrace_cluster import until
 
 PARTITIONS = 6
@@ -30,8 +30,7 @@ def test_c68_dead_voter_is_replaced_and_the_next_loss_is_borne(make_cluster):
         load.await_acks(time.monotonic())
     await_voters(cluster, 3)
     cluster.await_isr(topic, 3)
-    assert load.fatal is None and not load.failures
-    check_history(load.acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
+    load.check(cluster.bootstrap())
 
 
 def test_c61_drained_voter_gives_its_vote_away_even_as_the_leader(make_cluster):
@@ -55,5 +54,4 @@ def test_c61_drained_voter_gives_its_vote_away_even_as_the_leader(make_cluster):
         assert command(cluster, "drain", leaving, "--cancel", through=through).returncode == 0
         cluster.start(leaving)
         until(lambda: leaving in cluster.active(through), what="the broker of that id again")
-    assert load.fatal is None and not load.failures
-    check_history(load.acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
+    load.check(cluster.bootstrap())

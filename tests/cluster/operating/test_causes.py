@@ -8,7 +8,7 @@ import urllib.error
 import urllib.request
 
 import pytest
-from commands import BINARY, command
+from commands import BINARY, command, run_program
 from console_api import Api
 from metrics import scrape, url, value
 from millrace_cluster import until
@@ -18,8 +18,7 @@ pytestmark = pytest.mark.production  # nodes are demoted
 
 
 def run(address, *words, **more):
-    return subprocess.run([BINARY, *map(str, words), "-b", address], capture_output=True, text=True,
-                          timeout=60, check=False, **more)
+    return run_program(*words, "-b", address, **more)
 
 
 def told(address, words, text):
@@ -140,8 +139,7 @@ def test_a_node_that_only_votes_shows_the_troubles_of_others(tmp_path):
     voters = ",".join(f"{n}@127.0.0.1:{port + 1000 + n}" for n in (1, 2, 3))
 
     def status(node):
-        return subprocess.run([BINARY, "cluster", "status", tmp_path / f"{node}.properties"],
-                              capture_output=True, text=True, timeout=60, check=False).stdout
+        return run_program("cluster", "status", tmp_path / f"{node}.properties").stdout
     try:
         for node in 1, 2, 3, 4, 5:
             clients = f"PLAINTEXT://127.0.0.1:{port + node}," * (node > 3)

@@ -8,7 +8,7 @@ import pytest
 from confluent_kafka import Producer
 
 from acl_requests import codes
-from commands import BINARY, command
+from commands import BINARY, command, run_program
 from messages import ask
 from millrace_cluster import ROOT, until
 from ports import port_block
@@ -23,8 +23,7 @@ def settings():
 
 def run(cluster, *words, node=None, stdin=None):
     address = cluster.address(node or cluster.live()[0])
-    return subprocess.run([BINARY, *map(str, words), "-b", address], input=stdin, text=True,
-                          capture_output=True, timeout=60, check=False)
+    return run_program(*words, "-b", address, input=stdin)
 
 
 def events(cluster, *words, node=None):
@@ -281,8 +280,7 @@ def test_a_controller_that_is_no_broker_tells_why_it_fenced_one(tmp_path):
     port, nodes = port_block(), []
 
     def told():
-        return subprocess.run([BINARY, "why", "broker", "3", "-b", f"127.0.0.1:{port + 2}"],
-                              capture_output=True, text=True, timeout=60, check=False).stdout
+        return run_program("why", "broker", "3", "-b", f"127.0.0.1:{port + 2}").stdout
     try:
         for node in 1, 2, 3:
             clients = f"PLAINTEXT://127.0.0.1:{port + node}," * (node > 1)

@@ -7,7 +7,6 @@ from commands import await_voters
 from load import Load, check_history, read_all, read_messages
 from millrace_cluster import until
 from raw import api
-from raw.records import batch
 
 
 def loaded(cluster, topic, replicas=3):
@@ -16,11 +15,6 @@ def loaded(cluster, topic, replicas=3):
     cluster.await_isr(topic, replicas)
     assert not load.failures
     return load.acks
-
-
-def write(cluster, topic, value):
-    with cluster.connect(cluster.leader(topic)) as conn:
-        assert api.produce(conn, topic, batch([value])).error == 0
 
 
 def values(cluster, topic):
@@ -68,11 +62,11 @@ def test_most_voters_lost_for_good(cluster):
 def test_restoring_a_snapshot_and_putting_a_stray_back(cluster):
     (snapshot, restore), = manual.blocks("recovery.md", "From a snapshot")
     (put_back,), *_ = manual.blocks("backup.md", "Putting a stray folder back")
-    write(cluster, cluster.create_topic("older"), b"first")
+    cluster.write(cluster.create_topic("older"), [b"first"])
     manual.run(snapshot, cluster, 1)
     cluster.create_topic("orders")
     for value in b"text", bytes(range(256)):
-        write(cluster, "orders", value)
+        cluster.write("orders", [value])
     for node in 1, 2, 3:
         cluster.kill(node)
         shutil.rmtree(cluster.data(node) / "quorum")

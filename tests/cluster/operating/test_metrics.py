@@ -7,7 +7,6 @@ import urllib.request
 from metrics import scrape, url, value
 from millrace_cluster import until
 from raw import api, groups
-from raw.records import batch
 
 
 def of_group(metrics, name, group, **labels):
@@ -15,11 +14,15 @@ def of_group(metrics, name, group, **labels):
     return metrics.get((f"kafka_consumergroup_{name}", wanted))
 
 
+def produce(cluster, topic, partitions, records, time_ms=None):
+    for partition in range(partitions):
+        cluster.write(topic, [b"x"] * records, partition,
+                      timestamps=time_ms and [time_ms] * records)
+
+
 def test_c59_every_broker_tells_the_lag_of_every_group_with_members_and_without(shared):
     topic = shared.create_topic("lagging", partitions=3)
-    for partition in range(3):
-        with shared.connect(shared.leader(topic, partition)) as conn:
-            assert api.produce(conn, topic, batch([b"x"] * 10), partition=partition).error == 0
+    produce(shared, topic, 3, 10)
     left, alive = 'left "quoted"', "alive"
     with shared.connect(shared.coordinator(left)) as conn:
         for partition in range(3):
@@ -54,9 +57,7 @@ def test_an_offset_that_names_no_record_has_no_lag(shared):
 
 def test_what_brokers_tell_of_their_own_partitions_adds_up(shared):
     topic = shared.create_topic("counted", partitions=6)
-    for partition in range(6):
-        with shared.connect(shared.leader(topic, partition)) as conn:
-            assert api.produce(conn, topic, batch([b"x"] * 7), partition=partition).error == 0
+    produce(shared, topic, 6, 7)
     with shared.connect(shared.coordinator("summed")) as conn:
         for partition in range(6):
             assert groups.offset_commit(conn, "summed", topic, 2, partition=partition) == 0
@@ -70,15 +71,6 @@ def test_what_brokers_tell_of_their_own_partitions_adds_up(shared):
     until(lambda: total("kafka_consumergroup_lag") == 30)
     active = "kafka_controller_kafkacontroller_activecontrollercount"
     assert sum(scrape(shared, n)[(active, frozenset())] for n in shared.ids()) == 1
-
-
-def produce(shared, topic, partitions, records, time_ms=None):
-    times = [time_ms] * records if time_ms else None
-    for partition in range(partitions):
-        with shared.connect(shared.leader(topic, partition)) as conn:
-            answer = api.produce(conn, topic, batch([b"x"] * records, timestamps=times),
-                                 partition=partition)
-            assert answer.error == 0
 
 
 def test_topics_have_series_of_their_own_beside_the_sum(shared):

@@ -8,7 +8,6 @@ import pytest
 
 from millrace_cluster import SCRIPT, ScriptFailed, until
 from raw import api
-from raw.records import batch
 
 pytestmark = pytest.mark.production  # the script as people run it
 
@@ -146,8 +145,7 @@ def test_removed_node_gives_everything_away_and_is_gone(make_cluster):
 
 def test_down_ends_all_and_up_brings_the_same_cluster_back(shared):
     topic = shared.create_topic("kept")
-    with shared.connect(shared.leader(topic)) as conn:
-        assert api.produce(conn, topic, batch([b"kept"])).error == 0
+    shared.write(topic, [b"kept"])
     identity = shared.metadata(1).cluster_id
     pids = [shared.pid(node) for node in shared.ids()]
     shared.run("down")

@@ -7,7 +7,7 @@ import subprocess
 import time
 
 from commands import BINARY
-from load import Load, check_history, read_all
+from load import Load
 from millrace_cluster import ROOT, SCRIPT, SLOWER
 
 # The machines kafka1 to kafka3 are the nodes of the test. Unlike systemctl, this does not wait
@@ -42,8 +42,7 @@ def test_rolling_restart_of_the_manual_never_takes_two_nodes_away(shared):
         r"^(\S+) .*?(stopping, handing|: logs loaded)", shared.log(node),
         re.M))
     assert ["stopping" in what for _, what in steps[-6:]] == [True, False] * 3
-    assert load.fatal is None and not load.failures
-    check_history(load.acks, read_all(shared.bootstrap(), topic, 3))
+    load.check(shared.bootstrap())
 
 
 def test_service_manager_hears_of_the_start_of_life_and_of_the_stop(shared):

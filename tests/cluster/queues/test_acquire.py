@@ -216,9 +216,7 @@ def test_few_records_of_a_large_batch_come_alone_unless_it_is_compressed(make, c
 
 
 def test_partitions_take_turns(shared):
-    with shared.connect(1) as conn:
-        spec = api.topic_spec("turns", -1, -1, assignments=[(0, [1]), (1, [1])])
-        assert api.create_topics(conn, [spec])["turns"].error == 0
+    shared.create_on("turns", [1], [1])
     q = Queue(shared, "turns", partitions=2, topic="turns")
     for partition in (0, 1):
         q.produce(10, partition)
@@ -230,9 +228,7 @@ def test_partitions_take_turns(shared):
 
 
 def test_partitions_with_jobs_get_equal_turns_of_a_worker_that_acknowledges(shared):
-    with shared.connect(1) as conn:
-        spec = api.topic_spec("fair", -1, -1, assignments=[(p, [1]) for p in range(4)])
-        assert api.create_topics(conn, [spec])["fair"].error == 0
+    shared.create_on("fair", *[[1]] * 4)
     q, busy = Queue(shared, "fair", partitions=4, topic="fair"), [0, 1, 3]
     for partition in busy:
         q.produce(10, partition)

@@ -4,7 +4,7 @@ import subprocess
 
 import manual
 import pytest
-from commands import BINARY
+from commands import BINARY, run_program
 from console_api import Api
 from metrics import scrape, value
 from millrace_cluster import SLOWER, until
@@ -21,8 +21,7 @@ def settings():
 
 
 def run(cluster, *words, status=0):
-    done = subprocess.run([BINARY, *map(str, words), "-b", cluster.bootstrap()], text=True,
-                          capture_output=True, timeout=60 * SLOWER, check=False)
+    done = run_program(*words, "-b", cluster.bootstrap())
     assert done.returncode == status, done.stdout + done.stderr
     return done.stdout + done.stderr
 

@@ -2,16 +2,15 @@
 import contextlib
 import json
 import sqlite3
-import subprocess
 
 import pytest
 
 import metrics
-from commands import BINARY
+from commands import run_program
 from load import read_messages
 from messages import ask
 from millrace_cluster import until
-from raw import api, groups
+from raw import api
 from raw.records import batch, batches, now_ms
 from wall_clock import Clock
 
@@ -29,10 +28,8 @@ def clock(tmp_path):
 
 def write(cluster, topic, partition, count=1, age_ms=0):
     """Each record fills a segment."""
-    with cluster.connect(cluster.leader(topic, partition)) as conn:
-        for _ in range(count):
-            records = batch([bytes(600_000)], timestamps=[now_ms() - age_ms])
-            assert api.produce(conn, topic, records, partition=partition).error == 0
+    for _ in range(count):
+        cluster.write(topic, [bytes(600_000)], partition, timestamps=[now_ms() - age_ms])
 
 
 def first_offset(cluster, node, topic, partition):
@@ -71,13 +68,6 @@ def rows(cluster, node, sql):
         return db.execute(sql).fetchall()
 
 
-def commit(cluster, group, topic):
-    def attempt():
-        with cluster.connect(cluster.coordinator(group)) as conn:
-            return groups.offset_commit(conn, group, topic, 1) == 0
-    until(attempt, what=f"a commit of {group}")
-
-
 def test_node_that_starts_a_month_ahead_deletes_nothing_and_is_named(make_cluster, clock):
     cluster = make_cluster(3, **QUICK)
     cluster.create_topic("kept", 3)
@@ -85,7 +75,7 @@ def test_node_that_starts_a_month_ahead_deletes_nothing_and_is_named(make_cluste
     for partition in range(3):
         write(cluster, "kept", partition, 2)
     for group in range(12):
-        commit(cluster, f"group-{group}", "kept")
+        cluster.commit(f"group-{group}", "kept", 1)
     clock.restart(cluster, 3, MONTH_S)
     led = lead(cluster, "kept", 3)
     until(lambda: any(cluster.coordinator(f"group-{group}") == 3 for group in range(12)))
@@ -95,8 +85,7 @@ def test_node_that_starts_a_month_ahead_deletes_nothing_and_is_named(make_cluste
     assert rows(cluster, 3, "SELECT count(*) FROM group_offsets") == [(12,)]
 
     assert [agrees(cluster, node) for node in (1, 2, 3)] == [1, 1, 0]
-    doctor = subprocess.run([BINARY, "doctor", "--json", "-b", cluster.address(1)], check=False,
-                            capture_output=True, text=True, timeout=60)
+    doctor = run_program("doctor", "--json", "-b", cluster.address(1))
     named, = (finding["text"] for finding in map(json.loads, doctor.stdout.splitlines())
               if "majority" in finding["text"])
     assert "broker 3" in named and doctor.returncode == 1
@@ -120,7 +109,7 @@ def test_node_that_is_a_month_behind_stores_the_time_of_the_majority(make_cluste
     assert stored.max_timestamp > began_ms
     group = until(lambda: next((name for name in map(str, range(12))
                                 if cluster.coordinator(name) == 3), None))
-    commit(cluster, group, "stamped")
+    cluster.commit(group, "stamped", 1)
     assert rows(cluster, 3, f"SELECT commit_time_ms > {began_ms} FROM group_offsets") == [(1,)]
 
     cluster.create_topic("plain", 3)

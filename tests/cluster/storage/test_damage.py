@@ -1,12 +1,9 @@
 """A node that lost data of a partition does not become its leader, and no replica is emptied."""
 import shutil
 
-from confluent_kafka import Producer
-
 from commands import elect_uncleanly, set_topic
-from load import read_all
+from load import deliver, read_all
 from millrace_cluster import until
-from raw import api
 
 FIRST = "00000000000000000000.log"
 RECORDS = 400
@@ -14,15 +11,9 @@ RECORDS = 400
 
 def fill(cluster, topics, count=RECORDS):
     """Writes `count` records to the only partition of each topic."""
-    errors = []
-    producer = Producer({"bootstrap.servers": cluster.bootstrap(), "acks": "all", "linger.ms": 5,
-                         "batch.size": 16384})
     for topic in topics:
-        for number in range(count):
-            producer.produce(topic, f"{number:01024}", key="key", partition=0,
-                             on_delivery=lambda error, _: errors.extend([error] if error else []))
-    producer.flush(60)
-    assert not errors
+        deliver(cluster.bootstrap(), topic, [{"value": f"{number:01024}", "key": "key"}
+                                             for number in range(count)], batch_size=16384)
 
 
 def flushed(cluster, node, name="recovery-point-offset-checkpoint"):
@@ -102,11 +93,7 @@ def test_c01_last_replica_in_sync_that_lost_records_unnoticed_does_not_lead(make
 
 def test_c01_records_that_a_leader_lacks_are_set_aside_by_the_others(make_cluster):
     cluster = make_cluster(5, replica_high_watermark_checkpoint_interval_ms=200)
-    spec = api.topic_spec("t", -1, -1, assignments=[(0, [4, 5])])
-    with cluster.connect(1) as conn:
-        assert api.create_topics(conn, [spec])["t"].error == 0
-    set_topic(cluster.bootstrap(), "t", "min.insync.replicas", "1")
-    cluster.await_isr("t", 2)
+    cluster.create_on("t", [4, 5], min_insync_replicas="1")
     cluster.stop(5)
     fill(cluster, ["t"])
     cluster.stop(4)

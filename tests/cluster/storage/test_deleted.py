@@ -1,21 +1,14 @@
 """What the cluster deleted is deleted on every node, also on one that was down. Nothing else is."""
 import shutil
-import subprocess
 
-from commands import BINARY
+from commands import run_program
 from metrics import scrape, value
 from millrace_cluster import until
 from raw import admin, api
-from raw.records import batch
 
 
 def folders(cluster, node):
     return {path.name for path in cluster.data(node).glob("*-*") if path.is_dir()}
-
-
-def write(cluster, topic):
-    with cluster.connect(cluster.leader(topic)) as conn:
-        assert api.produce(conn, topic, batch([bytes(2000)])).error == 0
 
 
 def delete(cluster, topics):
@@ -32,7 +25,7 @@ def test_a_node_that_was_down_deletes_exactly_what_the_cluster_removed(make_clus
         assert {answer.error for answer in api.create_topics(conn, specs).values()} == {0}
     for topic in gone[0], "moved", "stays":
         cluster.await_isr(topic, 2)
-        write(cluster, topic)
+        cluster.write(topic, [bytes(2000)])
     cluster.kill(3)
     until(lambda: cluster.active(1) == {1, 2}, what="node 3 to be gone")
     delete(cluster, gone)
@@ -51,8 +44,7 @@ def test_a_node_that_was_down_deletes_exactly_what_the_cluster_removed(make_clus
     found = scrape(cluster, 3)
     assert value(found, "millrace_stray_folders") == 1
     assert value(found, "millrace_stray_bytes") == size
-    told = subprocess.run([BINARY, "doctor", "-b", cluster.address(1)], capture_output=True,
-                          text=True, timeout=60, check=False).stdout
+    told = run_program("doctor", "-b", cluster.address(1)).stdout
     assert "broker 3 keeps 2.1 kB of records in folders that end with -stray" in told
 
 
@@ -60,7 +52,7 @@ def test_what_was_set_aside_of_a_topic_goes_with_the_topic(make_cluster):
     cluster = make_cluster(3, deleted_topic_retention_ms=1)
     for topic in "now", "later", "stays":
         cluster.create_topic(topic)
-        write(cluster, topic)
+        cluster.write(topic, [bytes(2000)])
     cluster.stop(3)
     for topic in "now", "later", "stays":
         (cluster.data(3) / f"{topic}-0" / "partition.metadata").write_bytes(b"")

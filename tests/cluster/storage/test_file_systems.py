@@ -4,7 +4,7 @@ import subprocess
 
 import pytest
 
-from commands import BINARY, command
+from commands import BINARY, command, doctor
 from millrace_cluster import until
 from raw import groups
 from same_metadata import assert_same_metadata
@@ -35,11 +35,6 @@ def commit_until(cluster, topic, reached, what):
     offsets = iter(range(10**6))
     with cluster.connect(cluster.coordinator("group")) as conn:
         until(look, 60, what)
-
-
-def doctor(cluster):
-    return subprocess.run([BINARY, "doctor", "-b", cluster.address(1)], capture_output=True,
-                          text=True, check=False)
 
 
 def test_snapshots_are_stored_and_restored_and_a_new_node_gets_one(make_cluster, failing):

@@ -3,7 +3,7 @@ import random
 import time
 
 from commands import set_broker
-from load import Load, check_history, read_all, read_messages
+from load import Load, read_messages
 from millrace_cluster import until
 from raw import api
 from raw.records import batch
@@ -61,8 +61,7 @@ def test_replicas_move_under_load_and_kills_without_a_loss(make_cluster):
             load.await_acks(time.monotonic(), 60)
         cluster.await_isr(topic, 3, 60)
         load.finish()
-    assert load.fatal is None and not load.failures
-    check_history(load.acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
+    load.check(cluster.bootstrap())
     for node in cluster.ids():
         until(lambda: all(len(f) == 1 for f in found(cluster, node, topic).values()),
               what="every replica in one folder")

@@ -2,9 +2,7 @@
 import shutil
 import threading
 
-from confluent_kafka import Producer
-
-from load import read_all
+from load import deliver, read_all
 from millrace_cluster import until
 from raw import api, records
 
@@ -12,13 +10,7 @@ ALREADY_EXISTS = 36
 
 
 def produce(cluster, topic, keys):
-    errors = []
-    producer = Producer({"bootstrap.servers": cluster.bootstrap(), "acks": "all"})
-    for key in keys:
-        producer.produce(topic, key=key, value="0", partition=0,
-                         on_delivery=lambda e, _: errors.append(e) if e else None)
-    producer.flush(60)
-    assert not errors
+    deliver(cluster.bootstrap(), topic, [{"key": key, "value": "0"} for key in keys])
 
 
 def test_a_node_that_was_away_takes_the_new_topic_and_deletes_the_old_one(make_cluster):

@@ -2,11 +2,12 @@
 import os
 import time
 
-from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient
 
 import pytest
 
+from load import deliver
 from millrace_cluster import until
 from raw import api, records
 
@@ -22,15 +23,8 @@ def nodes(make_shared):
 
 
 def fill(cluster, topic, megabytes, timestamp=None):
-    producer = Producer({"bootstrap.servers": cluster.bootstrap(), "acks": "all", "linger.ms": 5,
-                         "batch.size": 65536})
-    errors = []
-    for _ in range(megabytes * 64):
-        producer.produce(topic, os.urandom(16384), partition=0, timestamp=timestamp or 0,
-                         on_delivery=lambda e, _: errors.append(e) if e else None)
-        producer.poll(0)
-    producer.flush(60)
-    assert not errors, errors[0]
+    deliver(cluster.bootstrap(), topic, [{"value": os.urandom(16384), "timestamp": timestamp or 0}
+                                         for _ in range(megabytes * 64)], batch_size=65536)
 
 
 def start_and_end(cluster, topic):

@@ -1,8 +1,8 @@
 """Bit rot in closed segments is detected, logged, and repaired from another replica."""
 import os
 
-from confluent_kafka import Consumer, Producer, TopicPartition
-
+from file_harms import flip
+from load import deliver, read_messages
 from millrace_cluster import until
 from raw import api, records
 
@@ -15,40 +15,14 @@ RECORD_BYTES = 4096
 
 def fill(cluster, topic, partitions):
     """Writes several segments per partition. Returns {(partition, offset): value}."""
-    written, errors = {}, []
-    producer = Producer({"bootstrap.servers": cluster.bootstrap(), "acks": "all", "linger.ms": 5,
-                         "batch.size": 65536})
-
-    def done(error, message):
-        if error:
-            errors.append(error)
-        else:
-            written[message.partition(), message.offset()] = message.value()
-
-    for number in range(RECORDS * partitions):
-        producer.produce(topic, os.urandom(RECORD_BYTES), partition=number % partitions,
-                         on_delivery=done)
-        producer.poll(0)
-    producer.flush(60)
-    assert not errors and len(written) == RECORDS * partitions
-    return written
+    return deliver(cluster.bootstrap(), topic,
+                   [{"value": os.urandom(RECORD_BYTES), "partition": number % partitions}
+                    for number in range(RECORDS * partitions)], batch_size=65536)
 
 
 def read(cluster, topic, partitions):
-    consumer = Consumer({"bootstrap.servers": cluster.bootstrap(), "group.id": "reader",
-                         "enable.auto.commit": False, "check.crcs": True})
-    consumer.assign([TopicPartition(topic, p, 0) for p in range(partitions)])
-    seen = {}
-
-    def all_there():
-        for message in consumer.consume(500, 0.2):
-            assert message.error() is None, message.error()
-            seen[message.partition(), message.offset()] = message.value()
-        return len(seen) >= RECORDS * partitions
-
-    until(all_there, 60, "all records")
-    consumer.close()
-    return seen
+    return {(message.partition(), message.offset()): message.value()
+            for message in read_messages(cluster.bootstrap(), topic, partitions)}
 
 
 def segment(cluster, node, topic, partition):
@@ -56,11 +30,7 @@ def segment(cluster, node, topic, partition):
 
 
 def flip_a_byte(path):
-    with open(path, "r+b") as f:
-        f.seek(path.stat().st_size // 2)
-        byte = f.read(1)
-        f.seek(-1, os.SEEK_CUR)
-        f.write(bytes([byte[0] ^ 1]))
+    flip(path, path.stat().st_size // 2)
 
 
 def zero_a_page(path):

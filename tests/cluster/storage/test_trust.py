@@ -8,6 +8,7 @@ import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 from commands import elect_uncleanly
+from file_harms import flip
 from millrace_cluster import until
 from raw import api, records
 
@@ -29,11 +30,8 @@ def value(number):
 
 def fill(cluster, name):
     """Writes three segments. The topic's preferred leader is node 1."""
-    spec = api.topic_spec(name, -1, -1, assignments=[(0, [1, 2, 3])],
-                          configs={"segment.bytes": "1048576", "min.insync.replicas": "2"})
+    cluster.create_on(name, [1, 2, 3], segment_bytes="1048576", min_insync_replicas="2")
     with cluster.connect(1) as conn:
-        assert api.create_topics(conn, [spec])[name].error == 0
-        cluster.await_isr(name, 3)
         for first in range(0, BATCHES * A_BATCH, A_BATCH):
             numbers = range(first, first + A_BATCH)
             batch = records.batch([value(n) for n in numbers],
@@ -65,14 +63,6 @@ def consume(cluster, topic, offset=0):
 
 def file_of(cluster, node, topic, ending, index):
     return sorted((cluster.data(node) / f"{topic}-0").glob(f"*{ending}"))[index]
-
-
-def flip(path, position, mask=1):
-    with open(path, "r+b") as f:
-        f.seek(position)
-        byte = f.read(1)[0]
-        f.seek(position)
-        f.write(bytes([byte ^ mask]))
 
 
 def batches_of(cluster, node, topic):
