@@ -317,10 +317,11 @@ static const struct option MIRROR_CREATE[] = {
     {0, "consistent", NULL, "keep a point for failover --consistent; the source is Millrace"},
     {0, "no-consistent", NULL, "keep no such point (the default)"},
     {0}};
-/* `mirror failback` skips the first two. */
+/* `mirror failback` skips the first. */
 static const struct option MIRROR_REVERSE[] = {
-    {0, "accept", "NAME,...", "differences that are no problem, as mirror verify names them"},
     {0, "timeout", "MS", "take writes again after this time (default: 30000)"},
+    {0, "accept", "NAME,...", "differences that are no problem, as a refusal names them"},
+    {0, "keep-longer", NULL, "keep records that the other cluster deletes, or has deleted"},
     {0, "source", "HOST:PORT,...", "brokers of the other cluster"},
     {0, "topics", "REGEX,...", "only topics whose whole name matches"},
     {0, "groups", "REGEX,...", "only groups whose whole name matches"},
@@ -668,7 +669,7 @@ const struct cli_command COMMAND_TABLE[] = {
      "Takes writes here at once, without the source.\n"
      "What was not copied is missing. See docs/two-sites.md.",
      run_mirror_failover, CONNECTED},
-    {"mirror", "failback", "MIRROR", 1, 1, MIRROR_REVERSE + 2,
+    {"mirror", "failback", "MIRROR", 1, 1, MIRROR_REVERSE + 1,
      "Lets this cluster follow the one that has taken over from it.\n"
      "Records that only this cluster has are set aside.",
      run_mirror_turn, CONNECTED},

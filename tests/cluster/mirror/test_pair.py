@@ -6,6 +6,7 @@ import pytest
 import backups
 import moves
 from millrace_cluster import until
+from queue_member import Queue
 from raw import api, groups, records
 from tiers import Tier, tier_settings
 
@@ -282,15 +283,13 @@ def test_a_reversal_deletes_old_records_that_the_other_site_lacks_only_if_told(s
     for words in ["--dry-run"], ["--yes"]:
         assert "orders has up to 6 old offsets" in west.mirror("reverse", *words, status=1)
     assert west.send("orders", [10]) == []
-    if keeps:
-        east.mirror("set", "--keep-longer")
-    said = west.mirror("reverse", "--yes", *([] if keeps else ["--accept", "lost:orders"]))
+    said = west.mirror("reverse", "--yes", "--keep-longer" if keeps else "--accept=lost:orders")
     assert ("orders has up to 6 old offsets" in said) != keeps
     assert east.send("orders", [11]) == []
     west.await_values("orders", range(0 if keeps else 6, 12))
 
 
-def test_a_reversal_does_not_count_old_records_that_have_expired(sites):
+def test_a_failback_deletes_old_records_only_if_they_have_expired_or_if_told(sites):
     east, west = sites
     east.create("old", retention_ms=3600000)
     with east.cluster.connect(1) as conn:
@@ -304,4 +303,19 @@ def test_a_reversal_does_not_count_old_records_that_have_expired(sites):
         assert api.delete_records(conn, "old", 2) == (2, 0)
     assert "old offsets" not in east.mirror("failback", "--dry-run")
     east.set("old", "retention.ms", "-1")
-    assert "old has up to 2 old offsets" in east.mirror("failback", "--yes")
+    assert "old has up to 2 old offsets" in east.mirror("failback", "--yes", status=1)
+    assert east.values("old") == [*"vvv"] and east.send("orders", ["still taken"]) == []
+    assert "old has up to 2 old offsets" in east.mirror("failback", "--yes", "--accept", "lost:old")
+    east.await_values("old", "v")
+
+
+def test_a_failback_deletes_a_queue_that_the_other_site_lacks_only_if_told(sites):
+    east, west = sites
+    west.mirror("create")
+    west.await_values("orders", range(10))
+    west.mirror("failover", "--yes")
+    Queue(east.cluster, "workers", topic="orders", start=4)
+    said = east.mirror("failback", "--yes", status=1)
+    assert "workers has up to 6 jobs" in said and "--accept queues:workers:orders" in said
+    Queue(west.cluster, "workers", topic="orders", start=4)
+    assert "workers" not in east.mirror("failback", "--yes")

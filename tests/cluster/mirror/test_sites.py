@@ -234,3 +234,16 @@ def test_a_reversal_names_a_pattern_that_matches_nothing(sites):
     west.follow(east, "named")
     await_values(west, "named", ["one"])
     assert 'groups matches "named.*"' in east.turn("reverse", west, "named")
+
+
+def test_a_failback_does_not_take_a_partition_without_a_leader_for_empty(sites):
+    east, west = sites
+    east.cluster.create_topic("blind", 1, 1)
+    west.follow(east, "blind")
+    west.run("mirror", "failover", "blind", "--yes")
+    assert east.send("blind", "abc") == []
+    leader = east.cluster.leader("blind")
+    east.cluster.stop(leader)
+    assert "does not say what they set aside" in east.turn("failback", west, "blind", status=1)
+    assert "at least 0 offsets" in east.turn("failback", west, "blind", "--dry-run", "--accept",
+                                             "lost:blind")

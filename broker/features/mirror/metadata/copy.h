@@ -14,6 +14,10 @@
 const struct metadata_response *topics_ask(struct mirror_task *task,
                                            const struct image_topic **topics, int32_t count,
                                            bool rights);
+/* Says for each of the mirror's topics whether the source still has it, and not another topic of
+ * its name. Most requests know only names, so call this after reading and before writing. */
+const bool *topics_confirm(struct mirror_task *task, const struct image_topic **topics,
+                           int32_t count);
 /* Whether the mirror's filter chooses this topic. */
 bool topics_choose(const struct mirror_task *task, struct slice name);
 int16_t topics_replicas(const struct mirror_task *task, const struct metadata_topic_result *source);

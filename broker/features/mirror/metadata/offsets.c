@@ -312,6 +312,20 @@ static void group_compare(struct round *r, struct found *g)
         changes_choose(task, g);
 }
 
+/* An offset of another topic with the same name would skip records here, or repeat them. */
+static void foreign_drop(struct round *r, struct found *g, const struct map *confirmed)
+{
+    int32_t kept = 0;
+    FOR_EACH (row, g->changed, g->changed_count) {
+        if (map_find(confirmed, row->topic->name) != NULL)
+            g->changed[kept++] = *row;
+        else if ((MIRROR_BIT(row->topic->mirror->state) & MIRROR_COPYING) != 0)
+            r->whole = false;
+    }
+    g->doubtful = g->doubtful || kept < g->changed_count;
+    g->changed_count = kept;
+}
+
 /* Gathers the watermarks of the topics that have a changed offset. */
 static void watermarks_read(struct round *r, struct progress *progress)
 {
@@ -325,6 +339,12 @@ static void watermarks_read(struct round *r, struct progress *progress)
         FOR_EACH (row, g->changed, g->changed_count)
             if (map_put(&seen, row->topic->name, r) == NULL)
                 topics[count++] = row->topic;
+    const bool *same = topics_confirm(r->task, topics, count);
+    for (int32_t i = 0; i < count; i++)
+        if (!same[i])
+            map_remove(&seen, topics[i]->name);
+    FOR_EACH (g, r->groups.items, r->groups.count)
+        foreign_drop(r, g, &seen);
     map_deinit(&seen);
     *progress = (struct progress){0};
     if (count > 0)

@@ -6,6 +6,7 @@
 #include "broker/core/config/share_settings.h"
 #include "broker/core/coordinators/groups_share.h"
 #include "broker/features/mirror/bounds.h"
+#include "broker/features/mirror/metadata/choice.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/ledger.h"
 #include "broker/features/mirror/metadata/offsets.h"
@@ -101,6 +102,20 @@ static void queue_add(struct mirror_task *task, struct map *all, struct source_q
     map_put(all, source.id, q);
 }
 
+static void coordinators_find(struct mirror_task *task, struct map *all, struct slice *ids,
+                              size_t count)
+{
+    struct find_coordinator_request in = {.coordinator_keys = ids,
+                                          .coordinator_keys_count = (int32_t)count};
+    const struct find_coordinator_response *out =
+        count > 0 ? task_ask(task, SOURCE_ANY, API_FIND_COORDINATOR, &in) : NULL;
+    for (int32_t i = 0; out != NULL && i < out->coordinators_count; i++) {
+        struct copied_queue *q = map_find(all, out->coordinators[i].key);
+        if (q != NULL && out->coordinators[i].error_code == ERR_NONE)
+            q->source.broker = out->coordinators[i].node_id;
+    }
+}
+
 /* A copied group that no broker lists may be deleted, or may just change its coordinator. */
 static void unlisted_add(struct mirror_task *task, struct map *all, bool reached)
 {
@@ -116,15 +131,7 @@ static void unlisted_add(struct mirror_task *task, struct map *all, bool reached
         queue_add(task, all, (struct source_queue){row->group, .broker = -1});
         vec_push(&ids, row->group);
     }
-    struct find_coordinator_request in = {.coordinator_keys = ids.items,
-                                          .coordinator_keys_count = (int32_t)ids.count};
-    const struct find_coordinator_response *out =
-        reached && ids.count > 0 ? task_ask(task, SOURCE_ANY, API_FIND_COORDINATOR, &in) : NULL;
-    for (int32_t i = 0; out != NULL && i < out->coordinators_count; i++) {
-        struct copied_queue *q = map_find(all, out->coordinators[i].key);
-        if (q != NULL && out->coordinators[i].error_code == ERR_NONE)
-            q->source.broker = out->coordinators[i].node_id;
-    }
+    coordinators_find(task, all, ids.items, reached ? ids.count : 0);
     vec_deinit(&ids);
 }
 
@@ -216,7 +223,8 @@ static void queue_compare(struct mirror_task *task, struct copied_queue *q,
     q->put.reset = !q->here.has_members;
     FOR_EACH (t, q->starts->topics, q->starts->topics_count) {
         const struct image_topic *topic = image_find_topic(task->img, t->topic_name);
-        bool ours = task_owns(task, topic) && pair_copies_offsets(topic);
+        bool ours = task_owns(task, topic) && pair_copies_offsets(topic) &&
+                    (uuid_is_zero(t->topic_id) || choice_is_source(topic, t->topic_id));
         q->reads_ours = q->reads_ours || ours;
         q->doubtful = q->doubtful || (topic == NULL && topics_choose(task, t->topic_name));
         FOR_EACH (p, t->partitions, ours ? t->partitions_count : 0)
@@ -229,22 +237,29 @@ static void queue_compare(struct mirror_task *task, struct copied_queue *q,
                      SLICE_ARG(q->source.id));
 }
 
-/* A queue that the source has deleted must not hold records here. */
+/* A queue that the source has deleted must not hold records here. If the source has deleted the
+ * whole topic, the queue stays with the records. */
 static void deleted_follow(struct mirror_task *task, const struct copied_queue *q)
 {
     int count;
     const struct image_share *rows = image_shares_of(task->img, q->source.id, &count);
     struct delete_shares c = {q->put.slot, q->put.slot_epoch, q->source.id,
                               TASK_ARRAY(task, struct uuid, count), 0};
+    const struct image_topic **gone = TASK_ARRAY(task, const struct image_topic *, count);
+    int32_t gone_count = 0;
     struct map seen = {0};
     FOR_EACH (t, q->starts->topics, q->starts->topics_count)
         map_put(&seen, t->topic_name, task);
     FOR_EACH (row, rows, count) {
         const struct image_topic *topic = image_find_topic_by_id(task->img, row->topic_id);
         if (is_following(topic, task->name) && map_put(&seen, topic->name, task) == NULL)
-            c.topic_ids[c.topic_ids_count++] = topic->id;
+            gone[gone_count++] = topic;
     }
     map_deinit(&seen);
+    const bool *same = topics_confirm(task, gone, gone_count);
+    for (int32_t i = 0; i < gone_count; i++)
+        if (same[i])
+            c.topic_ids[c.topic_ids_count++] = gone[i]->id;
     if (c.topic_ids_count > 0)
         task_submit(task, COMMAND(delete_shares, &c), "delete offsets of share group",
                     q->source.id);
@@ -349,6 +364,31 @@ bool queue_starts_copy(struct mirror_task *task, const struct queues_round *roun
 }
 
 /* --- Changes of sides --- */
+
+void queue_starts_seek(struct mirror_task *task, struct queue_sought *all, int32_t count)
+{
+    struct slice *ids = TASK_ARRAY(task, struct slice, count);
+    struct map groups = {0};
+    size_t said = task->findings.count;
+    FOR_EACH (it, all, count) {
+        if (!is_chosen(task, it->group) || map_find(&groups, it->group) != NULL)
+            continue;
+        ids[groups.count] = it->group;
+        queue_add(task, &groups, (struct source_queue){it->group, .broker = -1});
+    }
+    coordinators_find(task, &groups, ids, groups.count);
+    FOR_EACH (it, all, count) {
+        const struct copied_queue *q = map_find(&groups, it->group);
+        if (q != NULL && q->source.broker >= 0)
+            broker_ask(task, &groups, q->source.broker);
+        it->answer = q == NULL ? QUEUE_FOUND : q->starts == NULL ? QUEUE_UNSEEN : QUEUE_MISSING;
+        for (int32_t i = 0; it->answer == QUEUE_MISSING && i < q->starts->topics_count; i++)
+            if (slice_equal(q->starts->topics[i].topic_name, it->topic->name))
+                it->answer = QUEUE_FOUND;
+    }
+    task->findings.count = said;
+    map_deinit(&groups);
+}
 
 void queue_starts_hand_over(struct mirror_task *task)
 {

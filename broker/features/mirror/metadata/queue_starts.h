@@ -30,6 +30,14 @@ bool queue_starts_copy(struct mirror_task *task, const struct queues_round *roun
 bool queue_follows(const struct services *parts, const struct image *img, struct slice mirror,
                    struct slice group);
 
+struct queue_sought {
+    struct slice group;
+    const struct image_topic *topic;
+    enum { QUEUE_UNSEEN, QUEUE_FOUND, QUEUE_MISSING } answer;
+};
+/* Asks whether the source has these queues. A group that the mirror leaves alone counts as
+ * found. */
+void queue_starts_seek(struct mirror_task *task, struct queue_sought *all, int32_t count);
 /* From now on the queues of the mirror's sealed topics count as copies. */
 void queue_starts_hand_over(struct mirror_task *task);
 /* The starts of the mirror's topics, for a failover point. */

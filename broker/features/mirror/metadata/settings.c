@@ -157,9 +157,10 @@ bool settings_copy(struct mirror_task *task, const struct image_topic **topics, 
     for (int32_t i = 0; i < count; i++)
         names[i] = topics[i]->name;
     const struct describe_configs_result **sources = settings_ask(task, names, count);
+    const bool *same = topics_confirm(task, topics, count);
     for (int32_t i = 0; i < count; i++) {
-        all = all && sources[i] != NULL;
-        if (sources[i] != NULL)
+        all = all && sources[i] != NULL && same[i];
+        if (sources[i] != NULL && same[i])
             topic_follow(task, topics[i], sources[i]);
     }
     return task_wait(task) && all;

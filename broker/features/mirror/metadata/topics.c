@@ -22,6 +22,23 @@ const struct metadata_response *topics_ask(struct mirror_task *task,
     return NULL;
 }
 
+const bool *topics_confirm(struct mirror_task *task, const struct image_topic **topics,
+                           int32_t count)
+{
+    const struct metadata_response *m = count > 0 ? topics_ask(task, topics, count, false) : NULL;
+    bool *same = TASK_ARRAY(task, bool, count);
+    struct map by_name = {0};
+    FOR_EACH (source, m != NULL ? m->topics : NULL, m != NULL ? m->topics_count : 0)
+        if (source->error_code == ERR_NONE)
+            map_put(&by_name, source->name, source);
+    for (int32_t i = 0; i < count; i++) {
+        const struct metadata_topic_result *source = map_find(&by_name, topics[i]->name);
+        same[i] = source != NULL && choice_is_source(topics[i], source->topic_id);
+    }
+    map_deinit(&by_name);
+    return same;
+}
+
 bool topics_choose(const struct mirror_task *task, struct slice name)
 {
     return choice_has(task->mirror, task->topics, task->except, name);
@@ -105,8 +122,9 @@ static bool existing_follow(struct mirror_task *task, const struct image_topic *
 {
     if (!task_owns(task, topic))
         return task_problem(task,
-                            "Topic " SLICE_FMT " exists here already. Delete it here, or leave "
-                            "it out with --except.",
+                            "Topic " SLICE_FMT " exists here already, and is no copy of the "
+                            "source's. Leave it out with --except. If you delete it here, its "
+                            "records are given up, and the source's are copied.",
                             SLICE_ARG(topic->name));
     if (!task->dry && topic_is_mirrored(topic) &&
         source->partitions_count > topic->partitions_count &&

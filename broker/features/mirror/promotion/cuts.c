@@ -122,13 +122,18 @@ static bool tier_check(struct mirror_task *task, const struct image_topic *topic
     return there != NULL;
 }
 
+bool cuts_can_set_aside(const struct mirror_task *task, const struct image_topic *topic)
+{
+    char reason[200];
+    return level_of(task->img) >= LEVEL_UNDELETE &&
+           config_number(task->parts->config, CONFIG_DELETE_TOPICS) &&
+           metadata_check_delete_topic(task->img, topic, reason) == ERR_NONE;
+}
+
 static bool anew_tell(struct mirror_task *task, const struct image_topic *topic, int64_t removed,
                       const char *why)
 {
-    char reason[200];
-    if (level_of(task->img) < LEVEL_UNDELETE ||
-        !config_number(task->parts->config, CONFIG_DELETE_TOPICS) ||
-        metadata_check_delete_topic(task->img, topic, reason) != ERR_NONE)
+    if (!cuts_can_set_aside(task, topic))
         return task_problem(
             task,
             "Topic " SLICE_FMT
@@ -194,11 +199,7 @@ bool cuts_plan(struct mirror_task *task, const struct image_topic *topic,
                             SLICE_ARG(topic->name));
     if (why == NULL && tiered && out->removed > 0 && !tier_check(task, topic, out, &why))
         return false;
-    if (uncounted > 0)
-        task_note(task,
-                  "Topic " SLICE_FMT
-                  " has %d partitions whose leader does not say what they set aside.",
-                  SLICE_ARG(topic->name), uncounted);
+    out->uncounted = uncounted;
     out->anew = why != NULL;
     if (out->removed > 0 && !out->anew)
         task_note(task,

@@ -21,9 +21,13 @@ struct cut_plan {
     struct command_mirrored ends; /* the other site's mirror ends */
     struct command_mirrored kept; /* only offsets: where the logs end after the cut */
     int64_t removed;              /* offsets that the other site never got */
+    int32_t uncounted;            /* partitions whose leader here does not say how many */
     bool anew;                    /* it cannot be cut, so it is set aside as a whole */
 };
 #define ANEW_KEPT_DAYS 30
+
+/* Whether the topic can be deleted here so that millrace topic undelete brings it back. */
+bool cuts_can_set_aside(const struct mirror_task *task, const struct image_topic *topic);
 
 /* Plans how `topic` follows its promoted copy, and says what that gives up. `restored`: this
  * cluster was restored since the copy was made. Returns false after a problem. */

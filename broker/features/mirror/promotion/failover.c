@@ -12,6 +12,7 @@
 struct losses {
     int64_t lacking, removed; /* offsets */
     bool uncounted;           /* a partition has no leader that answers */
+    int32_t unknown;          /* topics of which it is not known what they lack */
 };
 
 static void losses_tell(struct mirror_task *task, const struct image_topic *topic,
@@ -19,7 +20,9 @@ static void losses_tell(struct mirror_task *task, const struct image_topic *topi
                         struct losses *sum)
 {
     int64_t lag = 0, lag_ms = 0, removed = 0;
-    bool known = true;
+    /* A topic that is not copied has not heard of the source's newer records. */
+    bool copied = (MIRROR_BIT(topic->mirror->state) & MIRROR_COPYING) != 0 && !task_is_paused(task);
+    bool known = copied;
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const struct mirror_progress_partition *p = progress_find(progress, topic->id, i);
         known = known && p != NULL && p->lag >= 0;
@@ -38,7 +41,12 @@ static void losses_tell(struct mirror_task *task, const struct image_topic *topi
     }
     sum->lacking += lag;
     sum->removed += removed;
-    if (!known)
+    sum->unknown += !known;
+    if (topic->mirror->state == MIRROR_STOPPED)
+        task_note(task,
+                  "It is not known what topic " SLICE_FMT " lacks. It is stopped: " SLICE_FMT ".",
+                  SLICE_ARG(topic->name), SLICE_ARG(topic->mirror->reason));
+    else if (!known)
         task_note(task, "It is not known what topic " SLICE_FMT " lacks.", SLICE_ARG(topic->name));
     else if (lag > 0 || lag_ms > 0)
         task_note(task,
@@ -84,10 +92,16 @@ static struct plan plan_make(struct mirror_task *task, const struct image_topic 
                       SLICE_ARG(topics[i]->name));
     }
     progress_deinit(&progress);
-    task_note(task,
-              "In all, %s%lld copied offsets are set aside, and %lld are known to be missing.",
-              p.losses.uncounted && point != NULL ? "at least " : "", (long long)p.losses.removed,
-              (long long)p.losses.lacking);
+    struct slice more =
+        p.losses.unknown == 0
+            ? SLICE("")
+            : arena_printf(&task->arena, " Topics that may lack any number more: %d.",
+                           p.losses.unknown);
+    task_note(
+        task,
+        "In all, %s%lld copied offsets are set aside, and %lld are known to be missing." SLICE_FMT,
+        p.losses.uncounted && point != NULL ? "at least " : "", (long long)p.losses.removed,
+        (long long)p.losses.lacking, SLICE_ARG(more));
     return p;
 }
 

@@ -199,6 +199,9 @@ static bool take(struct taking *t, const struct image_topic **topics, int32_t co
     FOR_EACH (it, moment->transactions, moment->transactions_count)
         map_put(&t->txns, MAP_KEY(it->producer_id), it);
     bool good = ending_await(t);
+    m = topics_ask(task, topics, count, false); /* a topic may have been created anew */
+    if (m == NULL)
+        return false;
     const struct source_ends *after = source_ends_read(task, m, topics, count, false);
     for (int32_t i = 0; good && i < count; i++)
         good = scans_begin(t, topics[i], &before[i], &after[i]);

@@ -10,6 +10,7 @@
 #include "broker/features/mirror/metadata/offsets.h"
 #include "broker/features/mirror/metadata/queue_starts.h"
 #include "broker/features/mirror/promotion/cuts.h"
+#include "broker/features/mirror/promotion/losses.h"
 #include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/promotion/starts.h"
 #include "broker/features/mirror/schemas/follow.h"
@@ -19,7 +20,7 @@
 #include "proto/text/names.h"
 
 #define POLL_US  20000
-#define ENDS_MS  5000  /* for the leaders of a failover to note their mirror ends */
+#define ENDS_MS  5000  /* for leaders that have just begun to tell their ends */
 #define GRACE_MS 10000 /* after the time limit of a promotion */
 #define DAY_MS   INT64_C(86400000)
 
@@ -40,6 +41,10 @@ struct turning {
         former; /* the other site's mirror; without a name: it has none */
     const struct alter_mirror_response *answer; /* to the request for a promotion */
     bool sealed;                                /* topics here may take no writes now */
+    struct slice accepted;                      /* by the command, or by the mirror's settings */
+    const struct mirror_facts_response *facts;  /* of the last look */
+    const struct image_topic **namesakes;       /* they are set aside as a whole */
+    int32_t namesakes_count;
 };
 
 const struct mirror_facts_response *facts_ask(struct mirror_task *task,
@@ -93,6 +98,7 @@ static int32_t look_once(struct turning *t)
     const struct mirror_facts_response *facts =
         facts_ask(task, (struct mirror_facts_request){.wants_topics = true});
     int32_t endless = 0;
+    t->facts = facts;
     (void)task_refresh(task);
     FOR_EACH (p, t->pairs, facts != NULL ? t->count : 0) {
         struct slice name = p->ours->name;
@@ -267,21 +273,109 @@ static bool options_take(struct turning *t)
     return task_suppose(task, r);
 }
 
-static void unpaired_tell(const struct turning *t)
+/* A site that has just started needs a moment for its leaders. */
+static void ends_gather(struct mirror_task *task, const struct image_topic **topics, int32_t count,
+                        struct progress *out)
 {
-    const struct pair *p = t->pairs; /* by name, like the image's topics */
-    FOR_EACH (topic, t->task->img->topics, t->task->img->topics_count) {
-        if (p < t->pairs + t->count && uuid_equal(p->ours->id, (*topic)->id))
-            p++;
-        else if (!topic_is_mirrored(*topic) && topics_choose(t->task, (*topic)->name))
-            task_note(t->task,
-                      "Topic " SLICE_FMT
-                      " has no copy in the other cluster, and still takes writes here.",
-                      SLICE_ARG((*topic)->name));
+    size_t partitions = 0;
+    FOR_EACH (topic, topics, count)
+        partitions += (size_t)(*topic)->partitions_count;
+    for (int64_t end_ms = clock_monotonic_ms() + ENDS_MS;; usleep(10 * POLL_US)) {
+        progress_gather(task, topics, count, false, out);
+        if (out->partitions.count >= partitions || clock_monotonic_ms() > end_ms || task->canceled)
+            return;
+        progress_deinit(out);
+        (void)task_refresh(task);
     }
 }
 
-/* Says what following gives up. There is a plan for each pair; NULL after a problem. */
+static struct slice size_text(struct mirror_task *task, const struct image_topic *topic)
+{
+    struct progress progress;
+    long long sum = 0;
+    progress_gather(task, &topic, 1, false, &progress);
+    for (int32_t i = 0; sum >= 0 && i < topic->partitions_count; i++) {
+        const struct mirror_progress_partition *p = progress_find(&progress, topic->id, i);
+        sum = p != NULL ? sum + p->end : -1;
+    }
+    progress_deinit(&progress);
+    return sum < 0 ? SLICE("an unknown number of") : arena_printf(&task->arena, "up to %lld", sum);
+}
+
+/* Both sites have a topic of this name, with different records: one site has deleted it, and has
+ * created it anew. A reversal never sets it aside, because this site's topic is the one in use.
+ * Only the command itself can accept this, because a stored name would also hit later topics. */
+static bool namesake_tell(struct turning *t, const struct image_topic *topic)
+{
+    struct mirror_task *task = t->task;
+    bool yields = !t->turn->reverses &&
+                  !pair_side_follows(side_of(facts_find(t->facts, topic->name))) &&
+                  cuts_can_set_aside(task, topic);
+    struct slice then =
+        yields ? arena_printf(&task->arena,
+                              "It is deleted here, and the other one is copied. For %d days, "
+                              "millrace topic undelete --as brings it back.",
+                              ANEW_KEPT_DAYS)
+               : SLICE("It still takes writes here, and clients find other records there.");
+    struct loss loss = {
+        arena_printf(&task->arena, "topics:" SLICE_FMT, SLICE_ARG(topic->name)),
+        arena_printf(&task->arena,
+                     "Topic " SLICE_FMT " has " SLICE_FMT
+                     " offsets that only this cluster has: the "
+                     "other cluster has another topic of this name. " SLICE_FMT,
+                     SLICE_ARG(topic->name), SLICE_ARG(size_text(task, topic)), SLICE_ARG(then)),
+        t->turn->reverses ? "If you delete the topic there, its mirror copies this one."
+                          : "To leave it as it is, choose the other topics with --topics."};
+    if (yields)
+        t->namesakes[t->namesakes_count++] = topic;
+    return loss_tell(task, t->turn->accepted, loss);
+}
+
+/* Looks at the topics that are to follow, but of which the other site has no copy. `m` has the
+ * other site's topics. */
+static bool unpaired_tell(struct turning *t, const struct metadata_response *m)
+{
+    struct mirror_task *task = t->task;
+    const struct pair *p = t->pairs; /* by name, like the image's topics */
+    struct map theirs = {0};
+    bool good = true;
+    t->namesakes = TASK_ARRAY(task, const struct image_topic *, task->img->topics_count);
+    FOR_EACH (it, m->topics, m->topics_count)
+        map_put(&theirs, it->name, it);
+    FOR_EACH (it, task->img->topics, task->img->topics_count) {
+        const struct image_topic *topic = *it;
+        const struct metadata_topic_result *other = map_find(&theirs, topic->name);
+        bool paired = p < t->pairs + t->count && uuid_equal(p->ours->id, topic->id);
+        p += paired;
+        if (paired || topic_is_mirrored(topic) || !topics_choose(task, topic->name))
+            continue;
+        if (other != NULL && !uuid_equal(other->topic_id, topic->id) &&
+            (topic->mirror == NULL || !uuid_equal(other->topic_id, topic->mirror->source_id)))
+            good &= namesake_tell(t, topic);
+        else
+            task_note(task,
+                      "Topic " SLICE_FMT
+                      " has no copy in the other cluster, and still takes writes here.",
+                      SLICE_ARG(topic->name));
+    }
+    map_deinit(&theirs);
+    return good;
+}
+
+static bool uncounted_tell(struct turning *t, const struct image_topic *topic, int32_t count)
+{
+    struct arena *arena = &t->task->arena;
+    struct loss loss = {
+        arena_printf(arena, "lost:" SLICE_FMT, SLICE_ARG(topic->name)),
+        arena_printf(arena,
+                     "Topic " SLICE_FMT
+                     " has %d partitions whose leader does not say what they set aside.",
+                     SLICE_ARG(topic->name), count),
+        "Try again when they have a leader."};
+    return loss_tell(t->task, t->accepted, loss);
+}
+
+/* Says what following gives up at the ends. There is a plan for each pair; NULL after a problem. */
 static struct cut_plan *plans_make(struct turning *t)
 {
     struct mirror_task *task = t->task;
@@ -290,26 +384,54 @@ static struct cut_plan *plans_make(struct turning *t)
     long long generation = image_tier_generation(task->img), removed = 0;
     bool restored = copied.size > 0 &&
                     !slice_equal(copied, arena_printf(&task->arena, "%lld", generation)),
-         good = true;
+         good = true, counted = t->namesakes_count == 0;
     struct progress progress;
     t->turn->topics = TASK_ARRAY(task, const struct image_topic *, t->count);
     t->turn->count = t->count;
     for (int32_t i = 0; i < t->count; i++)
         t->turn->topics[i] = t->pairs[i].ours;
-    progress_gather(task, t->turn->topics, t->count, false, &progress);
+    ends_gather(task, t->turn->topics, t->count, &progress);
     for (int32_t i = 0; good && i < t->count; i++) {
         const struct pair *p = &t->pairs[i];
+        const struct image_topic *now = image_find_topic_by_id(task->img, p->ours->id);
         if (p->state == PAIR_REPLACED || p->state == PAIR_HANDED_OVER)
-            good = cuts_plan(task, p->ours, p->theirs, &progress, restored, &plans[i]);
+            good = cuts_plan(task, now != NULL ? now : p->ours, p->theirs, &progress, restored,
+                             &plans[i]) &&
+                   (plans[i].uncounted == 0 || uncounted_tell(t, p->ours, plans[i].uncounted));
         removed += plans[i].removed;
+        counted = counted && plans[i].uncounted == 0;
     }
     progress_deinit(&progress);
-    unpaired_tell(t);
     if (t->former.name.size == 0)
         task_note(task, "The other cluster has deleted its mirror. So no options pass on, and the "
                         "ACLs and quotas here stay. See millrace mirror verify afterwards.");
-    task_note(task, "In all, %lld offsets are set aside.", removed);
+    task_note(task, "In all, %s%lld offsets are set aside.", counted ? "" : "at least ", removed);
     return good ? plans : NULL;
+}
+
+static bool former_copied(const struct turning *t, const char *what)
+{
+    return t->former.name.size > 0 &&
+           !names_have(former_setting(t, MIRROR_WITHOUT), slice_from_text(what));
+}
+
+/* An older version has copied no queues. */
+static bool former_copied_queues(const struct turning *t)
+{
+    return t->former.state.size > 0 && former_copied(t, "groups") && former_copied(t, "queues");
+}
+
+/* Says what following gives up at the starts. A topic that is copied anew keeps them. */
+static bool starts_tell(struct turning *t, const struct cut_plan *plans)
+{
+    struct following *all = TASK_ARRAY(t->task, struct following, t->count);
+    int32_t count = 0;
+    for (int32_t i = 0; i < t->count; i++)
+        if (!plans[i].anew)
+            all[count++] = (struct following){t->pairs[i].ours, plans[i].kept.ends};
+    bool logs = starts_compare(t->task, all, count, t->accepted);
+    return (!former_copied_queues(t) || starts_compare_queues(t->task, all, count, t->accepted)) &&
+           logs;
 }
 
 /* --- The steps --- */
@@ -357,22 +479,23 @@ static bool unseal(struct turning *t)
                         SLICE_ARG(reason));
 }
 
-static bool former_copied(const struct turning *t, const char *what)
-{
-    return t->former.name.size > 0 &&
-           !names_have(former_setting(t, MIRROR_WITHOUT), slice_from_text(what));
-}
-
-/* What the other site never got stays this cluster's own. An older version has copied no queues. */
+/* What the other site never got stays this cluster's own. */
 static bool state_hand_over(struct turning *t, const struct image_topic **topics, int32_t count)
 {
     access_hand_over(t->task, former_copied(t, "acls"), former_copied(t, "quotas"));
-    if (t->former.state.size > 0 && former_copied(t, "groups") && former_copied(t, "queues")) {
+    if (former_copied_queues(t)) {
         group_settings_hand_over(t->task);
         queue_starts_hand_over(t->task);
     }
     return offsets_hand_over(t->task, topics, count) &&
            mirror_set(t->task, MIRROR_FAILED_OVER, SLICE_NULL) && schemas_hand_over(t->task);
+}
+
+static void set_aside(struct mirror_task *task, const struct image_topic *topic)
+{
+    int64_t now_ms = self_wall_ms(task->parts->self);
+    struct delete_and_keep c = {topic->id, now_ms, now_ms + ANEW_KEPT_DAYS * DAY_MS};
+    task_submit(task, COMMAND(delete_and_keep, &c), "set aside topic", topic->name);
 }
 
 static bool follow(struct turning *t)
@@ -381,16 +504,14 @@ static bool follow(struct turning *t)
     const struct cut_plan *plans = plans_make(t);
     struct command_mirrored *ends = TASK_ARRAY(task, struct command_mirrored, t->count);
     struct command_mirrored *kept = TASK_ARRAY(task, struct command_mirrored, t->count);
-    int64_t now_ms = self_wall_ms(task->parts->self);
     int32_t count = 0, cut = 0;
     if (plans == NULL || !state_hand_over(t, t->turn->topics, t->count))
         return false;
+    FOR_EACH (topic, t->namesakes, t->namesakes_count)
+        set_aside(task, *topic);
     for (int32_t i = 0; i < t->count; i++) {
-        struct delete_and_keep aside = {t->pairs[i].ours->id, now_ms,
-                                        now_ms + ANEW_KEPT_DAYS * DAY_MS};
         if (plans[i].anew)
-            task_submit(task, COMMAND(delete_and_keep, &aside), "set aside topic",
-                        t->pairs[i].ours->name);
+            set_aside(task, t->pairs[i].ours);
         else if (t->pairs[i].step == STEP_FOLLOW)
             ends[count++] = plans[i].ends;
         if (plans[i].removed > 0)
@@ -481,14 +602,16 @@ bool sites_turn(struct mirror_task *task, struct turn *turn)
     enum pair_step step = !creates || options_take(&t) ? look(&t) : STEP_REFUSE;
     if (step == STEP_REFUSE || !schemas_tell_losses(task))
         return false;
+    t.accepted = arena_printf(&task->arena, SLICE_FMT "," SLICE_FMT, SLICE_ARG(turn->accepted),
+                              SLICE_ARG(mirror_setting(task->mirror, MIRROR_ACCEPT)));
+    bool agreed = unpaired_tell(&t, m);
     size_t said = task->findings.count;
-    if (plans_make(&t) == NULL)
+    const struct cut_plan *plans = plans_make(&t);
+    if (plans == NULL)
         return false;
     if (!turn->dry)
         task->findings.count = said; /* it is counted again when nobody writes */
-    /* The site that takes the writes decides what is deleted. */
-    bool decides = turn->reverses && step == STEP_SEAL;
-    if (!starts_compare(task, turn->topics, turn->count, decides, turn->accepted))
+    if (!starts_tell(&t, plans) || !agreed)
         return false;
     if (turn->dry)
         return true;

@@ -3,8 +3,10 @@
 
 #include "broker/core/config/topic_settings.h"
 #include "broker/features/mirror/metadata/copy.h"
+#include "broker/features/mirror/metadata/queue_starts.h"
 #include "broker/features/mirror/progress.h"
-#include "coord/compare/compare.h"
+#include "broker/features/mirror/promotion/losses.h"
+#include "coord/image/image_shares.h"
 
 #define LIST_OFFSETS_VERSION 5
 
@@ -78,55 +80,48 @@ static void kept_read(struct mirror_task *task, const struct image_topic **topic
     }
 }
 
-static bool loss_tell(struct mirror_task *task, struct slice name, struct slice sentence,
-                      bool refuses, struct slice accepted)
-{
-    if (refuses && !compare_is_accepted(accepted, name))
-        return task_problem(task,
-                            "Nothing was changed. " SLICE_FMT
-                            " To keep them here, run millrace mirror set with --keep-longer in "
-                            "the other cluster. To give them up, add --accept " SLICE_FMT ".",
-                            SLICE_ARG(sentence), SLICE_ARG(name));
-    task_note(task, "At the start: " SLICE_FMT, SLICE_ARG(sentence));
-    return true;
-}
-
-static bool topic_compare(struct mirror_task *task, const struct image_topic *topic,
-                          const struct source_ends *theirs, const int64_t *kept, bool refuses,
+/* What lies beyond a cut is set aside, and is counted there. */
+static bool topic_compare(struct mirror_task *task, struct following f,
+                          const struct source_ends *theirs, const int64_t *kept,
                           struct slice accepted)
 {
     long long lost = 0;
-    int32_t unknown = theirs->topic == NULL ? topic->partitions_count : 0;
-    for (int32_t i = 0; i < MIN(topic->partitions_count, theirs->count); i++) {
-        if (theirs->offsets[i] < 0 || (theirs->offsets[i] > 0 && kept[i] < 0))
+    int32_t unknown = theirs->topic == NULL ? f.topic->partitions_count : 0;
+    for (int32_t i = 0; i < MIN(f.topic->partitions_count, theirs->count); i++) {
+        int64_t start = MIN(theirs->offsets[i], f.cuts != NULL ? f.cuts[i].offset : INT64_MAX);
+        if (start < 0 || (start > 0 && kept[i] < 0))
             unknown++;
-        else if (theirs->offsets[i] > 0 && kept[i] < theirs->offsets[i])
-            lost += theirs->offsets[i] - kept[i];
+        else if (start > 0 && kept[i] < start)
+            lost += start - kept[i];
     }
     struct arena *arena = &task->arena;
-    struct slice name = arena_printf(arena, "lost:" SLICE_FMT, SLICE_ARG(topic->name));
-    if (unknown > 0)
-        return loss_tell(task, name,
-                         arena_printf(arena,
-                                      "Topic " SLICE_FMT " may have old records that the other "
-                                      "cluster lacks: the leaders of %d partitions do not answer. "
-                                      "Following it deletes such records.",
-                                      SLICE_ARG(topic->name), unknown),
-                         refuses, accepted);
-    return lost == 0 ||
-           loss_tell(task, name,
-                     arena_printf(arena,
-                                  "Topic " SLICE_FMT " has up to %lld old offsets that the other "
-                                  "cluster no longer has. Following it deletes them.",
-                                  SLICE_ARG(topic->name), lost),
-                     refuses, accepted);
+    struct loss loss = {.name = arena_printf(arena, "lost:" SLICE_FMT, SLICE_ARG(f.topic->name))};
+    if (unknown > 0) {
+        loss.sentence = arena_printf(arena,
+                                     "Topic " SLICE_FMT " may have old records that the other "
+                                     "cluster lacks: the leaders of %d partitions do not answer. "
+                                     "Following it deletes such records.",
+                                     SLICE_ARG(f.topic->name), unknown);
+        loss.keeping = "Try again when they answer.";
+    } else {
+        loss.sentence =
+            arena_printf(arena,
+                         "Topic " SLICE_FMT " has up to %lld old offsets that the other "
+                         "cluster no longer has. Following it deletes them.",
+                         SLICE_ARG(f.topic->name), lost);
+        loss.keeping = "To keep them here, add --keep-longer.";
+    }
+    return (unknown == 0 && lost == 0) || loss_tell(task, accepted, loss);
 }
 
-bool starts_compare(struct mirror_task *task, const struct image_topic **topics, int32_t count,
-                    bool refuses, struct slice accepted)
+bool starts_compare(struct mirror_task *task, const struct following *all, int32_t count,
+                    struct slice accepted)
 {
     if (count == 0 || slice_equals_text(mirror_setting(task->mirror, MIRROR_KEEP_LONGER), "true"))
         return true;
+    const struct image_topic **topics = TASK_ARRAY(task, const struct image_topic *, count);
+    for (int32_t i = 0; i < count; i++)
+        topics[i] = all[i].topic;
     const struct metadata_response *m = topics_ask(task, topics, count, false);
     if (m == NULL)
         return false;
@@ -135,8 +130,56 @@ bool starts_compare(struct mirror_task *task, const struct image_topic **topics,
     bool good = true;
     kept_read(task, topics, count, theirs, &kept);
     for (int32_t i = 0; i < count; i++)
-        good &= topic_compare(task, topics[i], &theirs[i], map_find(&kept, topics[i]->name),
-                              refuses, accepted);
+        good &= topic_compare(task, all[i], &theirs[i], map_find(&kept, topics[i]->name), accepted);
     map_deinit(&kept);
+    return good;
+}
+
+/* --- Queues --- */
+
+static bool backlog_tell(struct mirror_task *task, const struct queue_sought *q, long long jobs,
+                         struct slice accepted)
+{
+    bool unknown = q->answer == QUEUE_UNSEEN;
+    struct loss loss = {
+        arena_printf(&task->arena, "queues:" SLICE_FMT ":" SLICE_FMT, SLICE_ARG(q->group),
+                     SLICE_ARG(q->topic->name)),
+        arena_printf(&task->arena,
+                     "Share group " SLICE_FMT " has up to %lld jobs of topic " SLICE_FMT
+                     " here, and the other cluster %s this queue. Following it deletes a queue "
+                     "that it lacks.",
+                     SLICE_ARG(q->group), jobs, SLICE_ARG(q->topic->name),
+                     unknown ? "does not say whether it has" : "lacks"),
+        unknown ? "The mirror's user needs DESCRIBE on the group there."
+                : "To keep the jobs, begin the queue there with millrace queue reset."};
+    return q->answer == QUEUE_FOUND || loss_tell(task, accepted, loss);
+}
+
+bool starts_compare_queues(struct mirror_task *task, const struct following *all, int32_t count,
+                           struct slice accepted)
+{
+    int rows_count;
+    const struct image_share *rows = image_shares(task->img, &rows_count);
+    struct queue_sought *sought = TASK_ARRAY(task, struct queue_sought, rows_count);
+    long long *jobs = TASK_ARRAY(task, long long, rows_count);
+    struct map by_id = {0};
+    int32_t at = -1;
+    bool good = true;
+    FOR_EACH (f, all, count)
+        if (f->cuts != NULL)
+            map_put(&by_id, MAP_KEY(f->topic->id), (void *)f);
+    FOR_EACH (row, rows, rows_count) {
+        const struct following *f = map_find(&by_id, MAP_KEY(row->topic_id));
+        if (f == NULL || row->start_offset < 0 || row->partition >= f->topic->partitions_count ||
+            row->start_offset >= f->cuts[row->partition].offset)
+            continue;
+        if (at < 0 || sought[at].topic != f->topic || !slice_equal(sought[at].group, row->group))
+            sought[++at] = (struct queue_sought){row->group, .topic = f->topic};
+        jobs[at] += f->cuts[row->partition].offset - row->start_offset;
+    }
+    map_deinit(&by_id);
+    queue_starts_seek(task, sought, at + 1);
+    for (int32_t i = 0; i <= at; i++)
+        good &= backlog_tell(task, &sought[i], jobs[i], accepted);
     return good;
 }
