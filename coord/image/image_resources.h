@@ -17,7 +17,8 @@ enum image_resource_kind {
     RESOURCE_MIRROR = 102,  /* image_mirrors.h */
     RESOURCE_TIER = 103,    /* image_tier.h */
     RESOURCE_SCHEMAS = 107, /* image_schemas.h */
-    RESOURCE_MIRROR_LEDGER = 110 /* what a mirror has made in this cluster */
+    RESOURCE_MIRROR_LEDGER = 110, /* what a mirror has made in this cluster */
+    RESOURCE_LETTERS_OWNER = 111  /* name: a group; see broker/core/requests/config_letters.h */
 };
 
 #define FEATURES_RESOURCE SLICE("cluster") /* the resource that holds the features' levels */

@@ -376,6 +376,10 @@ static void submit(struct request *req, struct submissions *all, const struct ma
         *c.message = SLICE("Each resource must appear at most once.");
     } else if (!settle(req, &c, validate_only)) {
         config_change_note_choice(req, &c);
+        if (c.type == RESOURCE_GROUP)
+            config_letters_note_owner(req, &c, &command);
+        if (command.size > 0)
+            submissions_add(req, all, &command, NULL, NULL);
         encode(&c, &command);
         submissions_add(req, all, &command, c.error_code, c.message);
     }

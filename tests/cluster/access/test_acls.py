@@ -12,6 +12,7 @@ from guarded import (AUTHORIZER, DENY, OPERATIONS, RESOURCES, Guarded, acl, crea
                      guarded_node)
 from messages import APIS, ask, decode, encode
 from millrace_cluster import ROOT, SLOWER, until
+from raw.api import fetch, produce
 from raw.records import batch
 from raw.streams_groups import Members, internal, subtopology
 from raw.wire import Closed, Connection
@@ -379,6 +380,44 @@ def test_dead_letters_need_rights(world, call):
     assert "READ" in refused(("WRITE", "TOPIC", "dlq.y"), **{**copies, "topic_name": "dlq.y"})
     assert not refused(topic_name="")
     world.ask_as_admin("DeleteGroups", groups_names=[call])
+
+
+def test_letters_copy_no_topic_that_their_owner_may_not_read(world):
+    group, letters = "joins-later", "dlq.joins-later"
+    rights = ("ALTER_CONFIGS", "GROUP", group), ("WRITE", "TOPIC", letters)
+    made = world.ask_as_admin("CreateTopics", topics=[
+        {"name": name, "num_partitions": 1, "replication_factor": 1, "configs": [
+            {"name": "errors.deadletterqueue.group.enable", "value": "true"}]}
+        for name in (group, letters)])
+    world.allow(*rights)
+    assert codes(world.ask("IncrementalAlterConfigs", 1, resources=[
+        {"resource_type": 32, "resource_name": group, "configs": [
+            {"name": "errors.deadletterqueue.topic.name", "value": letters},
+            {"name": "errors.deadletterqueue.copy.record.enable", "value": "true"}]}])) <= {0}
+
+    assert codes(world.ask_as_admin("AlterShareGroupOffsets", group_id=group, topics=[
+        {"topic_name": group, "partitions": [{"partition_index": 0}]}])) <= {0}
+    until(lambda: produce(world.admin, group, batch([b"secret"])).error == 0)
+    epochs, topic_id = itertools.count(), made["topics"][0]["topic_id"]
+
+    def in_session(name, partition, **fields):
+        return world.ask_as_admin(
+            name, group_id=group, member_id="m", share_session_epoch=next(epochs), **fields,
+            topics=[{"topic_id": topic_id, "partitions": [partition]}])
+
+    def written():
+        return fetch(world.admin, [(letters, 0, 0)]).partitions[0].records or b""
+    until(lambda: "first_offset" in str(in_session("ShareFetch", {}, max_records=1, batch_size=1,
+                                                   max_wait_ms=100)))
+    assert codes(in_session("ShareAcknowledge",
+                            {"acknowledgement_batches": [{"acknowledge_types": [3]}]})) <= {0}
+    until(lambda: written() or f"lacks READ on topic {group}" in str(
+        world.ask_as_admin("DescribeQueues")))
+    assert not written()
+    world.allow(*rights, ("READ", "TOPIC", group))
+    until(lambda: b"secret" in written())
+    world.ask_as_admin("DeleteTopics", topics=[{"name": group}, {"name": letters}])
+    world.ask_as_admin("DeleteGroups", groups_names=[group])
 
 
 def test_hidden_topics_of_a_queue(world):

@@ -5,6 +5,7 @@
 
 #include "broker/core/config/share_settings.h"
 #include "broker/core/config/topic_settings.h"
+#include "broker/core/requests/config_letters.h"
 #include "coord/image/topic_rules.h"
 #include "coord/metadata/metadata.h"
 
@@ -74,6 +75,20 @@ static void existing(const struct config *c, const struct image *img, const stru
     }
 }
 
+static bool owner_may_read(const struct config *c, const struct image *img,
+                           const struct state_key *source, struct letters_target *out)
+{
+    struct slice topic = image_find_topic_by_id(img, source->topic_id)->name;
+    struct buffer owner = {0};
+    bool may = config_letters_may_copy(c, img, source->group, topic, &owner);
+    if (!may)
+        WAIT(out,
+             "gets no copies: " SLICE_FMT " has set them up, and lacks READ on topic " SLICE_FMT,
+             SLICE_ARG(buffer_slice(&owner)), SLICE_ARG(topic));
+    buffer_deinit(&owner);
+    return may;
+}
+
 void letters_target_find(const struct config *c, const struct image *img,
                          const struct state_key *source, struct letters_target *out)
 {
@@ -88,6 +103,6 @@ void letters_target_find(const struct config *c, const struct image *img,
         WAIT(out, "does not begin with \"" SLICE_FMT "\" (" PREFIX ")", SLICE_ARG(prefix));
     else if (t == NULL)
         missing(c, img, s.letters_create, out);
-    else
+    else if (!out->copy || owner_may_read(c, img, source, out))
         existing(c, img, t, source->partition, out);
 }
