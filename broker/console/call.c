@@ -43,6 +43,7 @@ static const struct known_error {
     {ERR_TOPIC_ALREADY_EXISTS, 409, "The topic already exists."},
     {ERR_NON_EMPTY_GROUP, 409, "The group has members. Stop its consumers first."},
     {ERR_UNKNOWN_MEMBER_ID, 409, "The group has members. Stop its consumers first."},
+    {ERR_OPERATION_NOT_ATTEMPTED, 409, "Another operation is under way."},
     {ERR_NO_REASSIGNMENT_IN_PROGRESS, 409, "The partition is not being moved."},
     {ERR_MESSAGE_TOO_LARGE, 413, "The message is larger than the topic's max.message.bytes."},
     {ERR_THROTTLING_QUOTA_EXCEEDED, 429, "You have exceeded a quota. Try again later."},

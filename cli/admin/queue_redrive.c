@@ -23,6 +23,8 @@ struct redrive {
     int64_t rate, count_max;
     struct place *places; /* where each partition of that topic goes on */
     size_t places_count;
+    int64_t *committed; /* of each place, as this command knows it; NULL with --from */
+    int64_t turn;
     VEC(struct redrive_letter) letters;
     struct arena names;         /* and copies */
     struct map topics, records; /* that the letters are about */
@@ -47,12 +49,25 @@ static int topic_find(struct redrive *r)
                      SLICE_ARG(r->group), SLICE_ARG(key));
 }
 
+/* Where the last redrive has stopped in each partition; -1: it has not been there. */
+static int committed_read(struct redrive *r, int64_t *offsets)
+{
+    struct group progress = {0};
+    int status = group_look(r->c, r->progress_group, &progress);
+    FOR_EACH (offset, offsets, r->places_count)
+        *offset = -1;
+    FOR_EACH (p, progress.parts.items, progress.parts.count)
+        if (slice_equal(p->topic, r->topic) && (size_t)p->partition < r->places_count)
+            offsets[p->partition] = p->committed;
+    vec_deinit(&progress.parts);
+    return status;
+}
+
 /* Without --from, it goes on where the last redrive has stopped. */
 static int places_find(struct redrive *r, const char *from)
 {
     struct range range = {.from.kind = POSITION_BEGINNING};
     struct metadata_response m;
-    struct group progress = {0};
     if (from != NULL && (range_read(from, clock_wall_ms(), &range) < 0 ||
                          range.to.kind != POSITION_NONE || range.from.kind == POSITION_STORED))
         return say(STATUS_USAGE, "\"%s\" is not a position in a partition", from);
@@ -63,12 +78,12 @@ static int places_find(struct redrive *r, const char *from)
     status = offsets_resolve(r->c, r->places, r->places_count, range.from, 0);
     if (status == STATUS_DONE)
         status = places_say_errors(r->places, r->places_count);
-    if (status == STATUS_DONE && from == NULL)
-        status = group_look(r->c, r->progress_group, &progress);
-    FOR_EACH (p, progress.parts.items, progress.parts.count)
-        if (slice_equal(p->topic, r->topic) && (size_t)p->partition < r->places_count)
-            r->places[p->partition].offset = MAX(r->places[p->partition].offset, p->committed);
-    vec_deinit(&progress.parts);
+    if (status != STATUS_DONE || from != NULL)
+        return status;
+    r->committed = arena_need(&r->names, sizeof(*r->committed) * (r->places_count + 1));
+    status = committed_read(r, r->committed);
+    for (size_t i = 0; i < r->places_count; i++)
+        r->places[i].offset = MAX(r->places[i].offset, r->committed[i]);
     return status;
 }
 
@@ -194,6 +209,35 @@ static int16_t on_produce(void *arg, const struct redrive_letter *letters, size_
     return r->produce_status == STATUS_DONE ? ERR_NONE : ERR_UNKNOWN_SERVER_ERROR;
 }
 
+static int turn_ask(struct redrive *r, bool ends, struct redrive_shares_response *out)
+{
+    struct redrive_shares_request in = {r->group, .turn = r->turn, .ends_turn = ends};
+    struct channel *channel;
+    int status = cluster_coordinator(r->c, r->group, &channel);
+    return status == STATUS_DONE ? cluster_ask(r->c, channel, API_REDRIVE_SHARES, 0, &in, out)
+                                 : status;
+}
+
+/* While this command was without the turn, another one may have redriven the same letters. */
+static int turn_take(struct redrive *r)
+{
+    struct redrive_shares_response out;
+    int status = turn_ask(r, false, &out);
+    if (status != STATUS_DONE)
+        return status;
+    int16_t err = redrive_turn_error(&out);
+    if (err != ERR_NONE)
+        return say_refused(err, redrive_error_text(err), "group " SLICE_FMT, SLICE_ARG(r->group));
+    if (out.had_turn || r->committed == NULL)
+        return STATUS_DONE;
+    int64_t *now = arena_need(&r->c->arena, sizeof(*now) * (r->places_count + 1));
+    status = committed_read(r, now);
+    if (status == STATUS_DONE && memcmp(now, r->committed, sizeof(*now) * r->places_count) != 0)
+        return say(STATUS_REFUSED, "another redrive of this group has run meanwhile. Run this "
+                                   "again for the letters that are left");
+    return status;
+}
+
 /* The commit comes last. So after a failure, the next redrive repeats at most this step. */
 static int step_run(struct redrive *r, struct redrive_letter *letters, size_t count)
 {
@@ -206,11 +250,13 @@ static int step_run(struct redrive *r, struct redrive_letter *letters, size_t co
         return say_refused(err,
                            err == ERR_THROTTLING_QUOTA_EXCEEDED
                                ? SLICE("too many records wait there. Let the group work first")
-                               : SLICE_NULL,
+                               : redrive_error_text(err),
                            "topic " SLICE_FMT ", partition %d", SLICE_ARG(r->driver.failed->topic),
                            r->driver.failed->partition);
     if (r->driver.copies == COPIES_ONLY)
         return STATUS_DONE;
+    for (size_t i = 0; r->committed != NULL && i < r->places_count; i++)
+        r->committed[i] = r->places[i].offset;
     return group_commit_for(r->c, r->progress_group, r->places, r->places_count,
                             REDRIVE_RETENTION_MS);
 }
@@ -227,10 +273,12 @@ static int steps_run(struct redrive *r)
             pause_ms((int)(due_ms - now_ms));
         due_ms = MAX(due_ms, now_ms) + (int64_t)step * 1000 / r->rate;
         struct arena kept = cluster_scratch(r->c);
-        if ((status = interrupts_seen()) == 0)
+        if ((status = interrupts_seen()) == 0 && (status = turn_take(r)) == STATUS_DONE)
             status = step_run(r, r->letters.items + at, MIN(step, r->letters.count - at));
         cluster_scratch_end(r->c, kept);
     }
+    if (r->letters.count > 0 && status != STATUS_UNREACHED)
+        (void)turn_ask(r, true, &(struct redrive_shares_response){0});
     return status;
 }
 
@@ -310,6 +358,7 @@ int run_queue_redrive(struct cluster *c, const struct args *a)
                         .progress_group =
                             arena_printf(&c->arena, "%s" REDRIVE_SUFFIX, a->words.items[0]),
                         .topic = slice_from_text(arg(a, "topic")),
+                        .turn = redrive_turn_new(),
                         .rate = 1000,
                         .count_max = INT64_MAX};
     r.driver = (struct redriver){

@@ -1,6 +1,7 @@
 /* See redrive.h. */
 #include "proto/client/redrive.h"
 
+#include "proto/base/rng.h"
 #include "proto/base/vec.h"
 #include "proto/errors.h"
 
@@ -114,4 +115,27 @@ int16_t redrive_letters(struct redriver *r, struct redrive_letter *letters, size
         vec_deinit(&t.copies);
     }
     return err;
+}
+
+int64_t redrive_turn_new(void)
+{
+    int64_t number;
+    rng_system_bytes(&number, sizeof(number));
+    return number | 1;
+}
+
+int16_t redrive_turn_error(const struct redrive_shares_response *out)
+{
+    return out->error_code == ERR_UNKNOWN_TOPIC_ID ? ERR_NONE : out->error_code;
+}
+
+struct slice redrive_error_text(int16_t err)
+{
+    if (err == ERR_OPERATION_NOT_ATTEMPTED)
+        return SLICE("Another redrive of this group is running. If it was killed, try again in 30 "
+                     "seconds.");
+    if (err == ERR_POLICY_VIOLATION)
+        return SLICE("A mirror copies this queue, and would undo that. Redrive at the source, or "
+                     "after the workers have moved here.");
+    return SLICE_NULL;
 }

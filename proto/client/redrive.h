@@ -41,6 +41,13 @@ struct redriver {
     const struct letter_source *failed; /* after an error */
 };
 
+/* A number for RedriveShares' `turn`. */
+int64_t redrive_turn_new(void);
+/* What the answer to a request for a turn means. An older broker has no turns. */
+int16_t redrive_turn_error(const struct redrive_shares_response *out);
+/* A sentence for people about an error of a redrive; null: there is none. */
+struct slice redrive_error_text(int16_t err);
+
 /* Sorts the letters, and adds to the counts. Returns the first error. */
 int16_t redrive_letters(struct redriver *r, struct redrive_letter *letters,
                         size_t count) MUST_CHECK;

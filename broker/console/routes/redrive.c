@@ -76,20 +76,37 @@ static size_t letters_redrive(struct topic_search *h, struct redriver *r, bool d
         r->gone += dry_run && (on_find(c, &l.source, &id) == ERR_GROUP_ID_NOT_FOUND ||
                                !letter_source_is_in(&l.source, id));
     }
-    if (!dry_run && call_ok(c))
-        call_check(c, redrive_letters(r, all, count), SLICE_NULL);
+    int16_t err = !dry_run && call_ok(c) ? redrive_letters(r, all, count) : ERR_NONE;
+    call_check(c, err, redrive_error_text(err));
     return count;
 }
 
 /* --- The place where the next redrive goes on --- */
 
+/* A page has the group's turn from before it reads the place until it has moved the place. */
+static void turn_ask(struct call *c, struct slice group, int64_t turn, bool ends)
+{
+    struct redrive_shares_request in = {group, .turn = turn, .ends_turn = ends};
+    struct ask ask = {.node = facts_of(c, group).coordinator, .in = &in};
+    enum error_code before = c->error;
+    c->error = ends ? ERR_NONE : before; /* a call that has failed asks nobody */
+    ask_all(c, API_REDRIVE_SHARES, &ask, 1, ASK_WAIT_MS);
+    int16_t err = ask.out != NULL ? redrive_turn_error(ask.out) : (int16_t)ask.err;
+    if (ends)
+        c->error = before;
+    else
+        call_check(c, err, redrive_error_text(err));
+}
+
+/* Another redrive may have gone on since the page before. */
 static void place_read(struct topic_search *h, struct group_facts *place)
 {
     if (ask_catch_up(h->call))
         facts_offsets(h->call, place, 1);
     FOR_EACH (o, place->offsets.items, place->offsets.count)
         if (uuid_equal(o->topic->id, h->topic->id) && (size_t)o->index < h->parts.count)
-            h->parts.items[o->index].at.position = o->committed;
+            h->parts.items[o->index].at.position =
+                MAX(h->parts.items[o->index].at.position, o->committed);
     facts_deinit(place, 1);
 }
 
@@ -142,9 +159,13 @@ void route_redrive(struct call *c)
     call_needs(c, ACL_TOPIC, h.topic->name, ACL_READ);
     /* Records that fail again get new letters, which must not be taken in the same run. */
     h.in.until_time = h.in.until_time >= 0 ? h.in.until_time : clock_wall_ms();
+    int64_t turn = redrive_turn_new();
+    bool takes_turn = !dry_run && call_ok(c);
+    if (takes_turn)
+        turn_ask(c, group, turn, false);
     if (after != NULL)
         topic_search_cursor_read(&h, after->text);
-    else if (goes_on)
+    if (goes_on)
         place_read(&h, &place);
     topic_search_run(&h, limit > 0 ? limit : LETTERS_MAX, SEARCH_MS);
     FOR_EACH (part, h.parts.items, h.parts.count)
@@ -154,6 +175,8 @@ void route_redrive(struct call *c)
     size_t letters = letters_redrive(&h, &r, dry_run);
     if (remembers && letters > 0)
         place_commit(&h, &place);
+    if (takes_turn)
+        turn_ask(c, group, turn, true);
     json_open(&c->out, '{');
     json_key_number(&c->out, "letters", (int64_t)letters);
     json_key_number(&c->out, "redriven", r.reopened);

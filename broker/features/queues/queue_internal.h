@@ -35,6 +35,7 @@ struct queues {
     struct mutex lock;
     struct map queues;           /* changed under both locks, read under either */
     struct share_counts retired; /* guarded by lock; of the queues that are gone */
+    struct map turns;            /* guarded by lock; group -> struct turn (redrive.c) */
     _Atomic int64_t image_index; /* the queues follow this image */
 
     /* `thread` only */

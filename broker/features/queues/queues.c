@@ -329,6 +329,9 @@ static void queues_free(void *state)
     sessions_free(s->sessions);
     queue_states_free(s->states);
     map_deinit(&s->queues);
+    MAP_FOR_EACH (entry, &s->turns)
+        free(entry->value);
+    map_deinit(&s->turns);
     image_unref(s->image);
     mutex_deinit(&s->lock);
     mutex_deinit(&s->sync_lock);

@@ -78,3 +78,8 @@ struct queues_redrive {
 /* Makes finished records available again to this group alone, with a delivery count of 0. Records
  * that are not finished stay as they are. Any thread. */
 void queues_redrive(struct queues *s, const struct queues_redrive *redrive);
+/* Two redrives of one group would read the same letters, and run their jobs twice. So each takes a
+ * turn at the group's coordinator, and renews it before each step. *had: this one has had the turn
+ * without a break. ERR_OPERATION_NOT_ATTEMPTED: another one has it. Any thread. */
+enum error_code queues_redrive_turn(struct queues *s, struct slice group, int64_t turn, bool ends,
+                                    bool *had) MUST_CHECK;

@@ -3,6 +3,11 @@
 #include "broker/features/queues/dead_letters/letters_batch.h"
 #include "broker/features/queues/folder_work.h"
 #include "broker/features/queues/queue_internal.h"
+#include "proto/base/clock.h"
+
+/* A shorter turn would end while a step waits for a leader. A longer one would keep the next
+ * redrive out for longer after a command was killed. */
+#define TURN_MS 30000
 
 struct redriving {
     struct queue_wait wait;
@@ -80,4 +85,48 @@ void queues_redrive(struct queues *s, const struct queues_redrive *in)
     else
         redriven(&r->wait, row == NULL ? ERR_GROUP_ID_NOT_FOUND : ERR_NOT_LEADER_OR_FOLLOWER);
     image_unref(img);
+}
+
+/* --- Turns --- */
+
+struct turn {
+    struct slice group; /* its bytes follow the struct */
+    int64_t number, end_ms;
+};
+
+static void turns_sweep(struct queues *s, int64_t now_ms) HOLDS(s->lock)
+{
+    VEC(struct turn *) over = {0};
+    MAP_FOR_EACH (entry, &s->turns)
+        if (((struct turn *)entry->value)->end_ms <= now_ms)
+            vec_push(&over, entry->value);
+    FOR_EACH (it, over.items, over.count)
+        free(map_remove(&s->turns, (*it)->group));
+    vec_deinit(&over);
+}
+
+enum error_code queues_redrive_turn(struct queues *s, struct slice group, int64_t turn, bool ends,
+                                    bool *had)
+{
+    struct image *img = quorum_image(s->parts.quorum);
+    int64_t now_ms = clock_monotonic_ms();
+    int rows = 0;
+    if (img != NULL)
+        (void)image_shares_of(img, group, &rows);
+    image_unref(img);
+    mutex_lock(&s->lock);
+    turns_sweep(s, now_ms);
+    struct turn *t = map_find(&s->turns, group);
+    bool busy = t != NULL && t->number != turn;
+    *had = t != NULL && !busy;
+    /* A group without queues has nothing to redrive, and so cannot fill the table. */
+    if (t == NULL && rows > 0) {
+        t = mem_alloc(sizeof(*t) + group.size);
+        *t = (struct turn){slice_of(memcpy(t + 1, group.data, group.size), group.size), turn, 0};
+        map_put(&s->turns, group, t);
+    }
+    if (t != NULL && !busy)
+        t->end_ms = ends ? now_ms : now_ms + TURN_MS;
+    mutex_unlock(&s->lock);
+    return busy ? ERR_OPERATION_NOT_ATTEMPTED : ERR_NONE;
 }

@@ -27,6 +27,12 @@ HANDLER(redrive_shares)
         return;
     bool seeks = in->sought_count > 0;
     int32_t count = seeks ? in->sought_count : in->offsets_count;
+    if (in->turn != 0) {
+        out->error_code = (int16_t)queues_redrive_turn(req->node->subsystems.queues, in->group_id,
+                                                       in->turn, in->ends_turn, &out->had_turn);
+        request_reply(req);
+        return;
+    }
     if (topic == NULL)
         out->error_code = ERR_UNKNOWN_TOPIC_ID;
     else if (image_find_partition(topic, in->partition) == NULL)

@@ -87,7 +87,7 @@ AUDIT(redrive_shares)
         audit_add(&a->change, SLICE_FMT "-%d=%lld..%lld records=%d", SLICE_ARG(topic),
                   in->partition, (long long)in->offsets[0],
                   (long long)in->offsets[in->offsets_count - 1], in->offsets_count);
-    if (in->sought_count <= 0)
+    if (in->sought_count <= 0 && in->turn == 0)
         audit_entry(a, out->error_code, "group", in->group_id, "records were redriven");
 }
 

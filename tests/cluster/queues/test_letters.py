@@ -1,5 +1,6 @@
 """Dead letters, and `millrace queue redrive`."""
 import os
+import signal
 import subprocess
 import time
 from base64 import urlsafe_b64encode
@@ -247,6 +248,25 @@ def test_command_and_console_go_on_after_each_other(shared):
     assert console_redrive(queue)["remembered"]
     assert accept_all(queue).offsets == [4, 5]
     assert millrace(shared, "queue", "redrive", "both") == "redrove 0 records\n"
+
+
+def test_a_group_has_one_redrive_at_a_time(shared):
+    queue = lettered(shared, "twice")
+    reject_new(queue, 100)
+    words = ["queue", "redrive", "twice", "--yes"]
+    with subprocess.Popen([BINARY, *words, "--rate", "1", "-b", shared.bootstrap()]) as slow:
+        try:
+            until(lambda: queue.start_and_lag()[1] > 0, what="the first redrive")
+            assert "Another redrive" in millrace(shared, *words, status=1)
+            assert Api(shared).refusal("POST", "topics/dlq.twice/redrive", group="twice")[0] == 409
+        finally:
+            slow.send_signal(signal.SIGINT)
+    done = len(accept_all(queue).offsets)
+    page = console_redrive(queue, limit=2)
+    millrace(shared, *words, "--count", 3)
+    assert accept_all(queue).offsets == [*range(done, done + 5)]
+    console_redrive(queue, limit=2, after=page["next"], until=page["until"])
+    assert accept_all(queue).offsets == [done + 5, done + 6]
 
 
 def test_redrive_says_that_compaction_has_removed_a_record(shared):
