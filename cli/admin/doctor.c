@@ -354,8 +354,10 @@ int run_doctor(struct cluster *c, const struct args *a)
         status = doctor_quorum(&d);
     if (status == STATUS_DONE)
         status = doctor_topics(&d, &m);
-    if (status == STATUS_DONE)
+    if (status == STATUS_DONE) {
+        doctor_mirrors(&d);
         doctor_groups(&d);
+    }
     if (status == STATUS_DONE && !c->json)
         printf(d.bad == 0 ? "Everything looks well.\n" : "Something is wrong: %d.\n", d.bad);
     fflush(stdout);

@@ -53,6 +53,7 @@ int doctor_bundle(struct doctor *d, const struct metadata_response *m, const cha
 /* Topics that cannot be written, or would not survive a broker; groups that rebalance for ever. */
 int doctor_topics(struct doctor *d, const struct metadata_response *m);
 void doctor_groups(struct doctor *d);
+void doctor_mirrors(struct doctor *d);
 /* A quorum that depends on one node. */
 int doctor_quorum(struct doctor *d);
 
