@@ -323,11 +323,27 @@ static void ends_set(struct apply *a, const struct change_mirrored *c, struct im
     }
 }
 
+/* What two sites rely on when a topic changes its state. A change between copying and taking
+ * writes gives each partition a higher leader epoch, so nobody acts on the former role. The records
+ * of the new writer have epochs that no record here has, so the logs can find where they differ. */
+static void change_check(const struct image_topic *topic, bool followed, int32_t epoch_before)
+{
+    struct mirror_partition m = topic_mirror_partition(topic, 0);
+    int32_t epoch = topic->partitions[0].leader_epoch;
+    bool follows = topic_is_mirrored(topic);
+    CHECK(follows == followed ? epoch == epoch_before
+                              : m.own_epoch > epoch_before && epoch >= m.own_epoch);
+    CHECK(!follows || followed || (m.cuts && m.end_offset >= 0));
+    CHECK(follows || !followed || topic->mirror->state == MIRROR_PROMOTED);
+}
+
 static void topic_change(struct apply *a, const struct change_mirrored *c,
                          const struct command_mirrored *t)
 {
     struct image_topic *topic = topic_edit(a, t->topic_id);
     struct topic_mirror *m = topic->mirror;
+    bool followed = topic_is_mirrored(topic);
+    int32_t epoch_before = topic->partitions[0].leader_epoch;
     if (begins_to_follow(topic, c))
         m->source_id = t->source_id;
     if (begins_to_follow(topic, c) || (c->state == MIRROR_PROMOTED && topic_is_mirrored(topic)))
@@ -338,6 +354,7 @@ static void topic_change(struct apply *a, const struct change_mirrored *c,
     m->changed_ms = c->time_ms;
     m->attempt = c->attempt;
     m->limit_ms = c->limit_ms;
+    change_check(topic, followed, epoch_before);
     topic_changed(a, t->topic_id);
 }
 

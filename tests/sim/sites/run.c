@@ -220,6 +220,8 @@ static void look(struct world *w, struct site *s)
     t->there = topic_mirror_partition(topic_of(s->other), 0);
     t->counted = s->end - t->there.end_offset;
     trace(w, "%c sees state %d, and plans step %d", s->name, state, t->step);
+    expect(w, pair_step_is_safe(t->step, side_of(s), side_of(s->other)),
+           "%c plans a step that is not safe", s->name);
     expect(w, w->newest != s || topic_is_mirrored(topic_of(s->other)) || t->step == STEP_REFUSE,
            "%c gives way to an older site", s->name);
 }

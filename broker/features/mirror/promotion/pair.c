@@ -59,6 +59,28 @@ enum pair_step pair_step(enum pair_state state, bool reverses, bool answered)
     }
 }
 
+bool pair_step_is_safe(enum pair_step step, struct pair_side here, struct pair_side there)
+{
+    bool sealed = here.state == MIRROR_SEALED;
+    bool copies = there.state == MIRROR_FOLLOWING || there.state == MIRROR_CLOSING;
+    bool newer = there.state == MIRROR_PROMOTED && there.own_epoch > here.own_epoch;
+    switch (step) {
+    case STEP_SEAL:
+        return !pair_side_follows(here) && (copies || newer);
+    case STEP_ASK:
+    case STEP_WAIT:
+        return sealed && pair_side_follows(there);
+    case STEP_UNSEAL:
+        return sealed && pair_side_follows(there) && there.state != MIRROR_CLOSING;
+    case STEP_FOLLOW:
+        return sealed && newer;
+    case STEP_NONE:
+        return pair_side_follows(here);
+    default:
+        return true;
+    }
+}
+
 bool pair_may_take_over(struct pair_side there)
 {
     return there.state == MIRROR_SEALED || MUTANT(MUTANT_PAIR_LATE_PROMOTION);

@@ -54,6 +54,10 @@ enum pair_state pair_state(struct pair_side here, struct pair_side there);
 /* What a reversal, or else a failback, does next. `answered`: the other site has answered this
  * command's request for a promotion, and was looked at since. */
 enum pair_step pair_step(enum pair_state state, bool reverses, bool answered);
+/* The invariant of a pair, said without the table of states. No step lets a second site take
+ * writes, and a site stops taking them only for one that has its records, or is newer. It holds for
+ * each step that pair_step() names, whatever the other site answers. */
+bool pair_step_is_safe(enum pair_step step, struct pair_side here, struct pair_side there);
 /* Whether the promotion of a reversal may end. */
 bool pair_may_take_over(struct pair_side there);
 /* Whether to report that both take writes. After a plain promotion, only a write is reported. */
