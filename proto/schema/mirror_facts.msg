@@ -10,6 +10,9 @@ request
   wants_users         bool  # for a super user, over TLS
   wants_schemas       bool      tag=20  # all subjects, without texts
   paths               []string  tag=21  # GETs of the schema registry
+  taken_over          []taken   tag=30  # the asking cluster has failed over, and takes writes
+    name              string
+    own_epoch         int32
 
 response
   error_code      int16

@@ -1,11 +1,16 @@
 /* See control.h. */
 #include "broker/features/mirror/control.h"
 
+#include <stdio.h>
+
 #include "broker/core/requests/scans.h"
 #include "broker/features/mirror/actions.h"
+#include "broker/features/mirror/promotion/pair.h"
 #include "broker/features/mirror/worker.h"
 #include "replication/mirroring.h"
 #include "replication/reads.h"
+
+#define OTHER_SITE "the other site" /* the subject of a trouble */
 
 /* A thread for requests, with the task in which they run. */
 struct task_queue {
@@ -21,6 +26,8 @@ struct mirror_control {
     VEC(struct mirror_workers *) all_workers;
     struct task_queue changes, looks; /* a slow source must not hold up the status */
     bool stopped;
+    struct uuid replaced;    /* a topic that takes writes on both sites */
+    int32_t replacing_epoch; /* its own epoch at the other site; 0: there is no such topic */
 };
 
 static int mirror_control_start(const struct services *parts, void **state)
@@ -77,6 +84,39 @@ static struct mirror_workers *workers_find(struct mirror_control *m, struct slic
     return NULL;
 }
 
+/* `topic` may be NULL. */
+static bool is_replaced(const struct image_topic *topic, int32_t replacing_epoch)
+{
+    return topic != NULL &&
+           pair_state(pair_side_of(topic), (struct pair_side){MIRROR_PROMOTED, replacing_epoch}) ==
+               PAIR_REPLACED;
+}
+
+void mirror_control_taken_over(struct mirror_control *m, const struct image *img,
+                               const struct mirror_facts_taken *topics, int32_t count)
+{
+    const struct mirror_facts_taken *first = NULL;
+    int32_t more = -1;
+    char text[sizeof((struct trouble){0}.error)], others[32] = "";
+    FOR_EACH (it, topics, count)
+        if (is_replaced(image_find_topic(img, it->name), it->own_epoch) && ++more == 0)
+            first = it;
+    if (first == NULL)
+        return;
+    if (more > 0)
+        snprintf(others, sizeof(others), " and %d more", more);
+    snprintf(
+        text, sizeof(text),
+        "both clusters take writes to topic %.*s%s, because the other one has taken over. Keep "
+        "clients away from this one, and run millrace mirror failback here",
+        (int)MIN(first->name.size, 120), (const char *)first->name.data, others);
+    mutex_lock(&m->lock);
+    m->replaced = image_find_topic(img, first->name)->id;
+    m->replacing_epoch = first->own_epoch;
+    troubles_note(m->parts.self->troubles, TROUBLE_CLUSTER, -1, OTHER_SITE, text);
+    mutex_unlock(&m->lock);
+}
+
 /* The workers are freed with a later image than the one that ends them, so nothing waits here. */
 static void mirror_control_published(void *state, const struct image *img)
 {
@@ -84,6 +124,11 @@ static void mirror_control_published(void *state, const struct image *img)
     int count;
     const struct image_resource *mirrors = image_mirrors(img, &count);
     mutex_lock(&m->lock);
+    if (m->replacing_epoch != 0 &&
+        !is_replaced(image_find_topic_by_id(img, m->replaced), m->replacing_epoch)) {
+        m->replacing_epoch = 0;
+        troubles_clear(m->parts.self->troubles, TROUBLE_CLUSTER, -1, OTHER_SITE);
+    }
     for (size_t i = m->all_workers.count; i-- > 0;) {
         struct mirror_workers *c = m->all_workers.items[i];
         const struct image_resource *mirror = image_find_mirror(img, slice_from_text(c->name));

@@ -24,6 +24,12 @@ void mirror_control_describe(struct mirror_control *m, struct request *req) ON(N
 void mirror_control_progress(struct mirror_control *m, const struct mirror_progress_request *in,
                              struct arena *arena, struct mirror_progress_response *out);
 
+/* Another cluster says that it has taken these topics over. If they still take writes here, this
+ * node reports that as a trouble, until they stop, or the other cluster falls silent. Any
+ * thread. */
+void mirror_control_taken_over(struct mirror_control *m, const struct image *img,
+                               const struct mirror_facts_taken *topics, int32_t count);
+
 /* The hooks in metrics_mirrors.c and from_mirrors.c. */
 void metrics_mirrors_print(const struct services *from, struct exposition *e);
 extern const struct log_rule MIRROR_LOG_EVENTS[];

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "broker/features/mirror/metadata/copy.h"
+#include "broker/features/mirror/metadata/queue_marks.h"
 #include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/schemas/follow.h"
 #include "broker/features/mirror/schemas/listing.h"
@@ -145,6 +146,14 @@ static void findings_tell(struct mirror_task *task, const struct mirror_finding 
         vec_push(&task->findings, ((struct finding){.said = *f}));
 }
 
+/* The two clusters cannot show these differences. Only the mirror remembers them. */
+static bool marks_tell(struct mirror_task *task, const struct alter_mirror_request *in)
+{
+    (void)task_refresh(task);
+    return queue_marks_tell(task, (struct marks_scope){SLICE_NULL, in->topics, in->topics_count,
+                                                       differences_accepted_by(in)});
+}
+
 void differences_tell(struct mirror_task *task, const struct alter_mirror_request *in)
 {
     int32_t count;
@@ -152,6 +161,7 @@ void differences_tell(struct mirror_task *task, const struct alter_mirror_reques
         return;
     const struct mirror_finding *all = compare(task, in, &count);
     findings_tell(task, all, count);
+    (void)marks_tell(task, in);
 }
 
 static bool none_is_left(struct mirror_task *task, const char *finder,
@@ -173,7 +183,7 @@ bool differences_are_accepted(struct mirror_task *task, const struct alter_mirro
     if (names_have(differences_accepted_by(in), SLICE("all")))
         return true;
     const struct mirror_finding *all = compare(task, in, &count);
-    return none_is_left(task, "The comparison with the source", all, count);
+    return none_is_left(task, "The comparison with the source", all, count) && marks_tell(task, in);
 }
 
 bool differences_ask_source(struct mirror_task *task, struct slice mirror, struct slice accepted)

@@ -1,6 +1,7 @@
 /* MirrorFacts: what another cluster needs to change sides with this one. */
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/scans.h"
+#include "broker/features/mirror/control.h"
 #include "broker/features/registry/sites.h"
 #include "broker/node.h"
 #include "coord/image/image_mirrors.h"
@@ -113,6 +114,8 @@ static void fill(struct request *req)
     struct image *img = quorum_image(req->node->quorum);
     if (in->wants_topics)
         topics_fill(img, &req->arena, out);
+    mirror_control_taken_over(req->node->subsystems.mirror, img, in->taken_over,
+                              in->taken_over_count);
     if (in->wants_users)
         users_fill(img, &req->arena, out);
     registry_facts(req->node->subsystems.registry, img, in, &req->arena, out);

@@ -4,6 +4,7 @@
 #include "broker/core/coordinators/groups_share.h"
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/catch_up.h"
+#include "broker/features/mirror/metadata/queue_starts.h"
 #include "broker/node.h"
 #include "coord/image/image_shares.h"
 #include "coord/image/topic_rules.h"
@@ -84,6 +85,20 @@ static void topic_alter(struct request *req, const struct alter_share_group_offs
     }
 }
 
+/* A mirror would raise such a start again as soon as the source's workers go on. */
+static bool lowers_a_copy(struct request *req, struct slice group, const struct put_shares *c)
+{
+    FOR_EACH (s, c->shares, c->shares_count) {
+        const struct image_share *row =
+            image_find_share(req->image, group, s->topic_id, s->partition);
+        if (row != NULL && s->start_offset < row->start_offset &&
+            queue_is_copy(req->parts->services, req->image, group,
+                          image_find_topic_by_id(req->image, s->topic_id)))
+            return true;
+    }
+    return false;
+}
+
 HANDLER(alter_share_group_offsets)
 {
     thread_assert(&NET);
@@ -100,6 +115,14 @@ HANDLER(alter_share_group_offsets)
     out->responses = alter_share_group_offsets_topic_result_array(&req->arena, in->topics_count);
     FOR_EACH (t, in->topics, in->topics_count)
         topic_alter(req, t, &out->responses[out->responses_count++], &c);
+    if (lowers_a_copy(req, in->group_id, &c)) {
+        out->error_code = ERR_POLICY_VIOLATION;
+        out->error_message =
+            SLICE("A mirror copies this queue, and would undo that. Reset it at the "
+                  "source, or after the promotion.");
+        altered(req);
+        return;
+    }
     groups_share_change(req->node->groups, req,
                         &(struct share_change){.group = in->group_id,
                                                .reset = &c,

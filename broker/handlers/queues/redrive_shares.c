@@ -1,6 +1,7 @@
 /* RedriveShares: finished records become available again to one share group. */
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/request.h"
+#include "broker/features/mirror/metadata/queue_starts.h"
 #include "broker/features/queues/queues.h"
 #include "broker/node.h"
 
@@ -39,6 +40,8 @@ HANDLER(redrive_shares)
         out->error_code = ERR_UNKNOWN_TOPIC_OR_PARTITION;
     else if (count > OFFSETS_MAX || (seeks && in->offsets_count > 0))
         out->error_code = ERR_INVALID_REQUEST;
+    else if (!seeks && queue_is_copy(req->parts->services, req->image, in->group_id, topic))
+        out->error_code = ERR_POLICY_VIOLATION;
     if (out->error_code != ERR_NONE) {
         request_reply(req);
         return;

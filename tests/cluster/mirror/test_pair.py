@@ -6,7 +6,7 @@ import pytest
 import backups
 import moves
 from millrace_cluster import until
-from queue_member import Queue
+from queue_member import REJECT, Queue
 from raw import api, groups, records
 from tiers import Tier, tier_settings
 
@@ -30,6 +30,18 @@ class Site(moves.Side):
     def await_values(self, topic, values):
         until(lambda: self.run("consume", topic, "-e", status=None).split() == [*map(str, values)],
               60, f"the records of {topic} in {self.name}")
+
+    def doctor(self):
+        """What it finds bad, apart from this machine's disk."""
+        rows = map(json.loads, self.run("doctor", "--json", status=None).splitlines())
+        return "\n".join(row["text"] for row in rows
+                         if row["finding"] == "bad" and row["check"] != "disk")
+
+    def await_round(self, topic):
+        """Waits for a whole copy of the groups that began after this call."""
+        for offset in 1, 2:
+            self.other.commit("round", topic, offset)
+            until(lambda: self.committed("round", topic).offset == offset, 60, "a round")
 
     def point(self):
         return self.run("cluster", "sql", "SELECT hex(value) FROM mirror_points").lower()
@@ -166,6 +178,11 @@ def test_after_a_failover_no_group_waits_and_a_second_writer_is_reported(sites):
     east.send("orders", "abc")
     assert "In all, 3 offsets are set aside" in east.mirror("failback", "--dry-run")
     assert "There are no mirrors" in east.run("mirror", "status")
+    assert "Both clusters take writes to topic orders" in west.doctor()
+    until(lambda: "both clusters take writes to topic orders" in east.doctor(), 60, "east's word")
+    until(lambda: "both clusters take writes" in east.run("events"), what="an event")
+    east.mirror("failback", "--yes")
+    assert "oth clusters" not in east.doctor() + west.doctor()
 
 
 @pytest.fixture
@@ -319,3 +336,74 @@ def test_a_failback_deletes_a_queue_that_the_other_site_lacks_only_if_told(sites
     assert "workers has up to 6 jobs" in said and "--accept queues:workers:orders" in said
     Queue(west.cluster, "workers", topic="orders", start=4)
     assert "workers" not in east.mirror("failback", "--yes")
+
+
+def test_jobs_that_are_redriven_at_the_source_are_not_skipped_in_silence(sites):
+    east, west = sites
+    east.create("dlq.orders", errors_deadletterqueue_group_enable="true")
+    queue = Queue(east.cluster, "workers", topic="orders",
+                  errors_deadletterqueue_topic_name="dlq.orders")
+    with queue.member() as member:
+        member.answer(member.take(), REJECT)
+    west.mirror("create")
+    until(lambda: west.queue_starts("workers") == [10], 60)
+    until(lambda: len(west.run("consume", "dlq.orders", "-e", "--json").splitlines()) == 10)
+    for words in ("redrive", "workers"), ("reset", "workers", "--to", 0):
+        assert "would undo that" in west.run("queue", *words, "--yes", status=1)
+    east.send("orders", [10])
+    assert west.work("workers", "orders", 1) == ["10"]  # the workers have moved
+    east.run("queue", "redrive", "workers", "--yes")
+    lost = "workers has up to 10 jobs of topic orders"
+    assert lost in east.mirror("reverse", "--yes", status=1)
+    assert lost in west.mirror("verify", status=1) and lost in west.doctor()
+    assert lost in west.mirror("failover", "--dry-run")
+    west.run("queue", "reset", "workers", "--to", 0, "--yes")
+    east.mirror("reverse", "--yes")
+    assert west.work("workers", "orders", 10) == [*"0123456789"]
+
+
+def test_a_queue_whose_workers_have_moved_stays_where_it_is_reset(sites):
+    east, west = sites
+    Queue(east.cluster, "workers", topic="orders", start=5)
+    west.mirror("create")
+    until(lambda: west.queue_starts("workers") == [5], 60)
+    assert west.work("workers", "orders", 1) == ["5"]
+    west.run("queue", "reset", "workers", "--to", 2, "--yes")
+    west.await_round("orders")
+    assert west.queue_starts("workers") == [2]
+
+
+def test_nothing_of_a_topic_passes_to_another_one_of_its_name(sites):
+    east, west = sites
+    east.create("other")
+    east.send("other", "ab")
+    east.commit("readers", "orders", 2)
+    Queue(east.cluster, "workers", topic="orders", start=3)
+    west.mirror("create")
+    until(lambda: (west.committed("readers", "orders").offset, west.queue_starts("workers"))
+          == (2, [3]), 60)
+    west.mirror("pause", "orders")  # so that it is not stopped before the next round
+    east.run("topic", "delete", "orders", "--yes")
+    west.await_round("other")
+    east.create("orders", retention_ms=123456789)
+    east.send("orders", "x" * 20)
+    east.commit("readers", "orders", 9)
+    Queue(east.cluster, "workers", topic="orders", start=8)
+    west.await_round("other")
+    west.mirror("resume", "orders")
+    west.mirror("verify", "--accept", "all", status=None)  # it copies the settings first
+    until(lambda: west.states("east")["orders"] == "stopped", 60)
+    assert (west.committed("readers", "orders").offset, west.queue_starts("workers")) == (2, [3])
+    assert west.settings("orders")["retention.ms"] != "123456789"
+    assert "Topic orders is stopped" in west.doctor()
+
+    assert "--accept topics:orders" in east.mirror(
+        "reverse", "--dry-run", "--accept", "offsets,queues,settings", status=1)
+    assert "not known what topic orders lacks" in west.mirror("failover", "--yes")
+    west.said("Both clusters take writes to topic orders")
+    assert "orders has up to 20 offsets that only this" in east.mirror("failback", "-y", status=1)
+    assert east.values("orders") == [*"x" * 20]
+    east.mirror("failback", "--yes", "--accept", "topics:orders")
+    east.await_values("orders", range(10))
+    east.run("topic", "undelete", "orders", "--as", "former")
+    east.await_values("former", "x" * 20)

@@ -10,6 +10,7 @@
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/ledger.h"
 #include "broker/features/mirror/metadata/offsets.h"
+#include "broker/features/mirror/metadata/queue_marks.h"
 #include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/pair.h"
 #include "broker/features/queues/state/state_topic.h"
@@ -69,6 +70,15 @@ bool queue_follows(const struct services *parts, const struct image *img, struct
         if (is_following(image_find_topic_by_id(img, row->topic_id), mirror))
             return local_read(parts, img, mirror, group).is_copy;
     return false;
+}
+
+bool queue_is_copy(const struct services *parts, const struct image *img, struct slice group,
+                   const struct image_topic *topic)
+{
+    const struct image_resource *mirror =
+        topic_is_mirrored(topic) ? image_find_mirror(img, topic->mirror->name) : NULL;
+    return mirror != NULL && is_following(topic, mirror->name) && mirror_copies(mirror, "groups") &&
+           mirror_copies(mirror, "queues") && local_read(parts, img, mirror->name, group).is_copy;
 }
 
 static bool is_chosen(const struct mirror_task *task, struct slice group)
@@ -202,14 +212,29 @@ static void start_compare(struct mirror_task *task, struct copied_queue *q,
     }
     q->unknown = q->unknown || there->error_code != ERR_NONE || (follows && p == NULL);
     q->behind = q->behind || (follows && start < there->start_offset && (p == NULL || p->lag != 0));
-    if (there->error_code != ERR_NONE || start < 0 || (row != NULL && row->start_offset == start))
+    if (there->error_code != ERR_NONE || start < 0)
         return;
-    bool further = follows && (row == NULL || (!q->here.has_members && start > row->start_offset));
-    if (q->here.is_copy || !q->here.exists || further)
+    struct image_share place = {q->source.id, topic->id, .partition = index};
+    struct queue_mark mark = follows ? queue_mark_get(task, &place) : QUEUE_MARK_NONE;
+    int64_t here = row != NULL ? row->start_offset : -1;
+    bool is_copy = q->here.is_copy || !q->here.exists;
+    /* A start that was reached once is not taken again. That would undo a redrive here. */
+    bool further =
+        follows && (row == NULL || (!q->here.has_members && start > here && start > mark.reached));
+    if (start != here && (is_copy || further))
         q->put.shares[q->put.shares_count++] = (struct command_share){
             topic->id, index, state_partition_choose(task->img, topic, index), start};
-    else
+    else if (start != here)
         q->overtaken = true;
+    /* A copy's row is its mark, until its first member is let in. */
+    if (is_copy)
+        mark = q->waiting != NULL && !q->source.has_members ? (struct queue_mark){start, -1}
+                                                            : QUEUE_MARK_NONE;
+    else /* `start` may be low only because the copy of the records is behind */
+        mark = queue_mark_next(mark, MAX(start, MIN(there->start_offset, mark.reached)),
+                               further ? start : here);
+    if (follows)
+        queue_mark_put(task, &place, mark);
 }
 
 static void queue_compare(struct mirror_task *task, struct copied_queue *q,
@@ -353,8 +378,11 @@ bool queue_starts_copy(struct mirror_task *task, const struct queues_round *roun
         whole = whole && !q->unknown;
     }
     bool written = task_wait(task);
+    (void)task_refresh(task);
     MAP_FOR_EACH (entry, &all) {
         const struct copied_queue *q = entry->value;
+        if (!q->here.is_copy)
+            (void)queue_marks_tell(task, (struct marks_scope){.group = q->source.id});
         if (q->waiting != NULL)
             q->waiting->held = written ? wait_reason(q) : NOT_YET;
     }

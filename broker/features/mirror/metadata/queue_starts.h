@@ -3,7 +3,8 @@
  * finished. Those above it are delivered here, so a job may come twice, but none is skipped.
  *
  * A group has the source's starts until a member joins here. From then on it takes only those that
- * are further on, and only while it has no members.
+ * are further on, and only while it has no members. A start that goes back at the source is then
+ * reported (queue_marks.h).
  */
 #pragma once
 
@@ -29,6 +30,10 @@ bool queue_starts_copy(struct mirror_task *task, const struct queues_round *roun
 /* Whether this is a share group whose starts are those of this mirror's source. Any thread. */
 bool queue_follows(const struct services *parts, const struct image *img, struct slice mirror,
                    struct slice group);
+
+/* Whether a mirror sets the starts of this group in this topic, which may be NULL. Any thread. */
+bool queue_is_copy(const struct services *parts, const struct image *img, struct slice group,
+                   const struct image_topic *topic);
 
 struct queue_sought {
     struct slice group;

@@ -1,4 +1,5 @@
 /* A failover: the copy says what it gives up, and takes writes. It never asks the source. */
+#include "broker/features/mirror/metadata/queue_marks.h"
 #include "broker/features/mirror/metadata/queue_starts.h"
 #include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/failover_points.h"
@@ -133,6 +134,10 @@ bool sites_failover(struct mirror_task *task, const struct image_topic **topics,
         return false;
     if (how.consistent)
         failover_point_tell(task);
+    struct slice *names = TASK_ARRAY(task, struct slice, count);
+    for (int32_t i = 0; i < count; i++)
+        names[i] = topics[i]->name;
+    (void)queue_marks_tell(task, (struct marks_scope){SLICE_NULL, names, count, SLICE("all")});
     struct plan p = plan_make(task, topics, count, point);
     int64_t age_ms = point != NULL ? point->heard_ms - point->taken_ms : 0;
     if (age_ms > (how.point_age_ms_max > 0 ? how.point_age_ms_max : POINT_AGE_MS_MAX) &&

@@ -83,8 +83,13 @@ static struct pair_side side_of(const struct mirror_facts_topic *t)
 const struct pair_side *sides_ask(struct mirror_task *task, const struct image_topic **topics,
                                   int32_t count)
 {
-    const struct mirror_facts_response *facts =
-        facts_ask(task, (struct mirror_facts_request){.wants_topics = true});
+    struct mirror_facts_request in = {
+        .wants_topics = true, .taken_over = TASK_ARRAY(task, struct mirror_facts_taken, count)};
+    FOR_EACH (topic, topics, count)
+        if (pair_is_split(*topic, (struct pair_side){0}))
+            in.taken_over[in.taken_over_count++] =
+                (struct mirror_facts_taken){(*topic)->name, pair_side_of(*topic).own_epoch};
+    const struct mirror_facts_response *facts = facts_ask(task, in);
     struct pair_side *all = facts != NULL ? TASK_ARRAY(task, struct pair_side, count) : NULL;
     for (int32_t i = 0; all != NULL && i < count; i++)
         all[i] = side_of(facts_find(facts, topics[i]->name));
@@ -110,6 +115,7 @@ static int32_t look_once(struct turning *t)
         }
         p->state = pair_state(pair_side_of(p->ours), side_of(p->theirs));
         p->step = pair_step(p->state, t->turn->reverses, t->answer != NULL);
+        CHECK(pair_step_is_safe(p->step, pair_side_of(p->ours), side_of(p->theirs)));
         FOR_EACH (it, p->theirs->partitions, p->theirs->partitions_count)
             endless +=
                 p->theirs->state == MIRROR_PROMOTED && it->own_epoch > 0 && it->end_offset < 0;

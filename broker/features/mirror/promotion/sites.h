@@ -15,7 +15,8 @@
 /* The source's answer to MirrorFacts. NULL after a problem. */
 const struct mirror_facts_response *facts_ask(struct mirror_task *task,
                                               struct mirror_facts_request in);
-/* These topics at the source, in their order. NULL after a problem. */
+/* These topics at the source, in their order. NULL after a problem. The source learns which of them
+ * take writes here, so that it can report two writers, too. */
 const struct pair_side *sides_ask(struct mirror_task *task, const struct image_topic **topics,
                                   int32_t count);
 

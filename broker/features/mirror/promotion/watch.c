@@ -79,11 +79,21 @@ struct mirror_progress_forgotten *watch_promoted(struct mirror_task *task,
     const struct source_ends *ends = source_ends_read(task, m, topics, promoted, false);
     const struct pair_side *there = sides_guess(task, topics, promoted);
     (void)task_refresh(task);
+    struct map names = {0}; /* the source may have another topic of the same name by now */
+    FOR_EACH (source, m->topics, m->topics_count)
+        map_put(&names, source->name, source);
     *count = 0;
     for (int32_t i = 0; i < promoted; i++) {
         const struct image_topic *topic = image_find_topic_by_id(task->img, topics[i]->id);
-        if (topic_mirror_state(topic) != MIRROR_PROMOTED || ends[i].topic == NULL ||
-            pair_side_follows(there[i]))
+        if (topic_mirror_state(topic) != MIRROR_PROMOTED || pair_side_follows(there[i]))
+            continue;
+        if (map_find(&names, topic->name) != NULL && pair_is_split(topic, there[i]))
+            task_problem(
+                task,
+                "Both clusters take writes to topic " SLICE_FMT
+                ". Keep clients away from the other one, and run millrace mirror failback there.",
+                SLICE_ARG(topic->name));
+        if (ends[i].topic == NULL)
             continue;
         bool goes_back = !slice_is_null(ledger_get(task, LEDGER_BACK, topic->name));
         if (goes_back && here.count == 0)
@@ -93,13 +103,8 @@ struct mirror_progress_forgotten *watch_promoted(struct mirror_task *task,
         int64_t records = beyond_ends(topic, &ends[i], goes_back ? &here : NULL);
         if (records > 0)
             all[(*count)++] = (struct mirror_progress_forgotten){topic->id, records};
-        if (pair_is_split(topic, there[i]))
-            task_problem(
-                task,
-                "Both clusters take writes to topic " SLICE_FMT
-                ". Keep clients away from the other one, and run millrace mirror failback there.",
-                SLICE_ARG(topic->name));
     }
+    map_deinit(&names);
     progress_deinit(&here);
     (void)task_wait(task);
     return all;
