@@ -20,6 +20,10 @@ CHECKED_FROM = 21
 POLYNOMIAL, ALL_ONES = 0x82F63B78, 0xFFFFFFFF
 
 
+class Damaged(Exception):
+    """A batch is cut, or has a wrong checksum."""
+
+
 class Producer(NamedTuple):
     id: int = -1
     epoch: int = -1
@@ -106,14 +110,17 @@ def _record(reader: Reader, base_offset: int) -> Record:
 
 
 def read(data: bytes) -> Iterator[Batch]:
-    """Raises ValueError for a batch that is damaged or cut, which Millrace never sends."""
     at = 0
     while at < len(data):
+        if at + HEADER.size > len(data):
+            raise Damaged("the last batch is cut")
         offset, size, _, _, crc, attributes, last, _, _, producer_id, _, _, count = \
             HEADER.unpack_from(data, at)
         end = at + 12 + size
+        if not at + HEADER.size <= end <= len(data):
+            raise Damaged(f"the batch at offset {offset} has a wrong length")
         if crc32c(data[at + CHECKED_FROM:end]) != crc:
-            raise ValueError(f"the batch at offset {offset} has a wrong checksum")
+            raise Damaged(f"the batch at offset {offset} has a wrong checksum")
         if attributes & CODECS:
             raise ValueError(f"the batch at offset {offset} is compressed")
         reader = Reader(data, at=at + HEADER.size)

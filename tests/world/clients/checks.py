@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from itertools import zip_longest
 
 from .findings import Finding
-from .history import (NO_OFFSET, Commit, Group, Partition, Queue, Record, Transaction, Write,
-                      copy_key)
+from .history import (NO_OFFSET, Changes, Commit, Group, Partition, Queue, Record, Transaction,
+                      Write, copy_key)
 
 Findings = Iterator[Finding]
 
@@ -182,3 +182,16 @@ def none_dropped(queue: Queue, jobs: list[list[Record]], letters: list[Record]) 
             if (partition, record.offset) not in accepted and record.content not in dead:
                 yield Finding("dropped", f"job {partition}/{record.offset} was not accepted, and "
                               "has no dead letter")
+
+
+def changes_last(changes: Changes) -> Findings:
+    for view in changes.views:
+        wrong = [f"lacks the quota of {name}" for name in changes.quotas if name not in view.quotas]
+        if changes.value and view.value not in (changes.value, *changes.unanswered_values):
+            wrong.append(f"has the setting {view.value!r}, and not {changes.value}")
+        for topic, exists in changes.topics.items():
+            if exists and topic not in view.topics:
+                wrong.append(f"lacks the topic {topic}")
+            elif not exists and topic in view.topics and topic not in changes.may_return:
+                wrong.append(f"has the deleted topic {topic}")
+        yield from (Finding("metadata-lost", f"broker {view.broker} {text}") for text in wrong)

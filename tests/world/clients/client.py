@@ -44,6 +44,7 @@ class Shared:
         self.writes: list[Write] = []
         self.findings: list[Finding] = []
         self.counts: Counter[str] = Counter()
+        self.has_damage = False
         self.is_ending = False  # the faults are over, so clients finish their work
         self.has_all_jobs = False  # the writers have ended
 
@@ -116,6 +117,14 @@ class Client:
             self.last_trouble = f"broker {broker} answered {api.name} with error {error}"
             if error not in allowed:
                 self.report("error-code", self.last_trouble)
+
+    def expect_damage(self, broker: int, p: Partition, damage: str) -> None:
+        """A leader serves a damaged batch until it has handed over."""
+        self.last_trouble = f"broker {broker} served {p} with damage: {damage}"
+        self.count("damaged reads")
+        self.shared.doubt.set()
+        if not self.shared.has_damage:
+            self.report("damaged", self.last_trouble)
 
     def disconnect(self, *brokers: int) -> None:
         for broker in brokers:

@@ -136,6 +136,24 @@ class Queue:
     verdicts: list[Verdict] = field(default_factory=list)
 
 
+class MetadataView(NamedTuple):
+    broker: int
+    value: str
+    quotas: list[str]
+    topics: list[str]
+
+
+@dataclass
+class Changes:
+    """Acknowledged changes of metadata. A request without an answer may take effect at any time."""
+    value: str | None = None  # of one setting
+    unanswered_values: list[str] = field(default_factory=list)
+    quotas: list[str] = field(default_factory=list)
+    topics: dict[str, bool] = field(default_factory=dict)  # whether it exists
+    may_return: list[str] = field(default_factory=list)  # topics with an unanswered creation
+    views: list[MetadataView] = field(default_factory=list)  # what was read back at the end
+
+
 def placed(contents: list[Content], offset: int) -> list[Record]:
     """Returns the records of a batch that was acknowledged at this offset."""
     return [Record(NO_OFFSET if offset == NO_OFFSET else offset + index, *content)

@@ -124,26 +124,32 @@ class Worker(Client):
                     fetch_error, _ = answer.number(">h"), answer.string()
                 error, _, _ = answer.number(">h"), answer.string(), answer.take(">ii")
                 answer.tags()
-                self.expect(api, broker, fetch_error, FETCH_AGAIN)
+                if fetch_error == errors.CORRUPT_MESSAGE:
+                    self.expect_damage(broker, self.jobs[index], "CORRUPT_MESSAGE")
+                else:
+                    self.expect(api, broker, fetch_error, FETCH_AGAIN)
                 self.expect(SHARE_ACKNOWLEDGE, broker, error, ACKNOWLEDGE_FAILED)
                 if fetch_error or error in FETCH_AGAIN:
                     self.shared.doubt.set()
                 outcomes[index] = ("done" if not error else
                                    "refused" if error == errors.INVALID_RECORD_STATE else "unknown")
                 if api == SHARE_FETCH:
-                    held += [(index, at) for at in self._acquired(self.jobs[index], answer)]
+                    held += self._acquired(broker, self.jobs[index], answer)
         self.queue.deliveries += [Delivery(index, offset, asked_at) for index, offset in held]
         self.count("jobs delivered", len(held))
         return held
 
-    def _acquired(self, p: Partition, answer: Reader) -> list[int]:
-        records, _ = batches.visible(answer.blob(), 0, [])
-        offsets: list[int] = []
-        for _ in answer.structures():
-            first, last = answer.take(">qq2x")
-            p.reads.append(Read(first, last + 1, [r for r in records if first <= r.offset <= last]))
-            offsets += range(first, last + 1)
-        return offsets
+    def _acquired(self, broker: int, p: Partition, answer: Reader) -> list[tuple[int, int]]:
+        data = answer.blob()
+        ranges = [answer.take(">qq2x") for _ in answer.structures()]
+        try:
+            records, _ = batches.visible(data, 0, [])
+        except batches.Damaged as damage:
+            self.expect_damage(broker, p, str(damage))
+            return []  # their locks expire
+        p.reads += [Read(first, last + 1, [r for r in records if first <= r.offset <= last])
+                    for first, last in ranges]
+        return [(p.index, offset) for first, last in ranges for offset in range(first, last + 1)]
 
     def _note(self, acknowledgements: Acknowledgements, outcomes: dict[int, Outcome]) -> None:
         for index, kinds in acknowledgements.items():

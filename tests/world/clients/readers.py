@@ -38,15 +38,22 @@ def fetch(client: Client, broker: int, positions: dict[Partition, int], wait_s: 
         partitions = shared.topics[answer.string()]
         for _ in answer.structures():
             index, error, high_watermark = answer.take(">ihq16x")
-            aborted = [answer.take(">qq") for _ in answer.structures()]
+            aborted = [(answer.number(">q"), answer.number(">q")) for _ in answer.structures()]
             p, _, data = partitions[index], answer.take(">i"), answer.blob()
+            if error == errors.CORRUPT_MESSAGE:
+                client.expect_damage(broker, p, "CORRUPT_MESSAGE")
+                continue
             if error:
                 # A follower may be behind the consumer. A leader has every committed record.
                 behind = {errors.OFFSET_OUT_OF_RANGE} if leaders[p].broker != broker else set()
                 client.expect(FETCH, broker, error, errors.READ_AGAIN | behind)
                 shared.doubt.set()
                 continue
-            records, end_offset = batches.visible(data, positions[p], [(a, b) for a, b in aborted])
+            try:
+                records, end_offset = batches.visible(data, positions[p], aborted)
+            except batches.Damaged as damage:
+                client.expect_damage(broker, p, str(damage))
+                continue
             results[p] = Fetched(Read(positions[p], end_offset, records), high_watermark)
             p.note_committed(end_offset)
     return results

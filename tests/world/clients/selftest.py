@@ -7,8 +7,9 @@ import unittest
 sys.path[0] = str(pathlib.Path(__file__).resolve().parents[1])
 
 from clients import batches, checks  # noqa: E402
-from clients.history import (NO_OFFSET, Commit, Delivery, End, Grant, Group, Lookup,  # noqa: E402
-                             Partition, Queue, Read, Record, Transaction, Verdict, Write)
+from clients.history import (NO_OFFSET, Changes, Commit, Delivery, End, Grant,  # noqa: E402
+                             Group, Lookup, MetadataView, Partition, Queue, Read, Record,
+                             Transaction, Verdict, Write)
 
 A, B, C = Record(0, "w", "1"), Record(1, "w", "2"), Record(2, "w", "3")
 
@@ -147,13 +148,26 @@ class Queues(unittest.TestCase):
         self.assertEqual(judge(False, "done", [B]), {"dropped"})
 
 
+class Metadata(unittest.TestCase):
+    def test_changes_last(self):
+        def judge(**fields):
+            good = MetadataView(1, "3", ["q"], ["kept"])
+            topics = {"kept": True, "deleted": False, "late": False}
+            return rules(checks.changes_last(
+                Changes("3", ["1"], ["q"], topics, ["late"], [good, good._replace(**fields)])))
+        self.assertFalse(judge() | judge(value="1") | judge(topics=["kept", "late"]))
+        for wrong in ({"value": "2"}, {"quotas": []}, {"topics": []},
+                      {"topics": ["kept", "deleted"]}):
+            self.assertEqual(judge(**wrong), {"metadata-lost"})
+
+
 class Batches(unittest.TestCase):
     def test_checksum(self):
         self.assertEqual(batches.crc32c(b"123456789"), 0xE3069283)
         large = batches.build([("k", "v")], is_large=True)
         self.assertEqual(batches.crc32c(large), batches.bytewise_crc32c(large))
-        for place in 70, 1000:
-            with self.assertRaises(ValueError):
+        for place in 8, 11, 70, 1000:
+            with self.assertRaises(batches.Damaged):
                 list(batches.read(large[:place] + bytes([large[place] ^ 1]) + large[place + 1:]))
 
     def test_aborted_records_are_hidden_until_their_marker(self):

@@ -58,6 +58,11 @@ class Directory(Client):
             answer.take(">i")
 
 
+def new_topic(name: str, partitions: int, replicas: int, settings: dict[str, str]) -> bytes:
+    return (string(name) + pack(">ihi", partitions, replicas, 0)
+            + array(string(key) + string(value) for key, value in settings.items()))
+
+
 class Creator(Client):
     def __init__(self, shared: Shared, replicas: int, topic_settings: dict[str, dict[str, str]],
                  group_settings: dict[str, dict[str, str]]) -> None:
@@ -66,10 +71,8 @@ class Creator(Client):
         self.topic_settings, self.group_settings = topic_settings, group_settings
 
     def work(self) -> None:
-        topics = array(
-            string(name) + pack(">ihi", len(self.shared.topics[name]), self.replicas, 0)
-            + array(string(key) + string(value) for key, value in settings.items())
-            for name, settings in self.topic_settings.items())
+        topics = array(new_topic(name, len(self.shared.topics[name]), self.replicas, settings)
+                       for name, settings in self.topic_settings.items())
         self._change(CREATE_TOPICS, topics + pack(">ib", 2500, 0))
         for name, settings in self.group_settings.items():
             changes = array(string(key) + b"\0" + string(value) for key, value in settings.items())

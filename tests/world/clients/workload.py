@@ -6,11 +6,12 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 
 from . import checks
+from .admins import Admin, MetadataReader
 from .batches import FILLER_BYTES
 from .client import Client, Shared
 from .findings import Finding
 from .groups import HEARTBEAT_MS, SESSION_MS, ClassicMember, ConsumerMember
-from .history import Group, Partition, Queue, Record, Transaction, Write
+from .history import Changes, Group, Partition, Queue, Record, Transaction, Write
 from .queues import LOCK_MS, Worker
 from .readers import EndWatcher, FinalReader, Tail
 from .topics import Creator, Directory
@@ -50,6 +51,7 @@ class ClientPlan:
     partitions: int  # of the topics `idempotent` and `acks1`
     kinds: tuple[str, ...] = KINDS
     topic_settings: dict[str, str] = field(default_factory=dict)
+    has_damage: bool = False  # a file may be damaged, so consumers fetch a damaged batch again
 
 
 class Clients:
@@ -58,6 +60,7 @@ class Clients:
             raise ValueError(f"there are no clients of the kinds {sorted(unknown)}")
         # Bursts draw from this later, and must not change what the caller draws.
         self._shared, self._plan = Shared(random.Random(rng.getrandbits(64)), brokers), plan
+        self._shared.has_damage = plan.has_damage
         self._settings: dict[str, dict[str, str]] = {}
         self._directory = Directory(self._shared)
         self._writers: list[Client] = []
@@ -68,6 +71,8 @@ class Clients:
         self._transactions: list[Transaction] = []
         self._groups: list[Group] = []
         self._queue = Queue("workers")
+        self._changes = Changes()
+        self._writers.append(Admin(self._shared, self._changes, plan.replicas))
         self._add_plain_clients()
         if {"transactions", "classic_group", "consumer_group", "queue"} & set(plan.kinds):
             self._add_job_clients()
@@ -148,7 +153,8 @@ class Clients:
         self._await(self._writers + self._bursts)
         shared.has_all_jobs = True
         self._await(self._consumers)
-        readers = [FinalReader(shared, p) for topic in shared.topics.values() for p in topic]
+        readers = [MetadataReader(shared, self._changes),
+                   *(FinalReader(shared, p) for topic in shared.topics.values() for p in topic)]
         _start(readers)
         self._await(readers)
         self._directory.is_halted = True
@@ -189,6 +195,7 @@ class Clients:
                 self.lost_acks1 += checks.lost_with_acks1(p, p.log)
             if p.log is not None and p.is_compacted:
                 self._shared.counts["compacted away"] += len(promised) - len(p.log)
+        yield from checks.changes_last(self._changes)
         yield from checks.of_transactions(self._transactions, visible)
         for group in self._groups:
             yield from checks.of_group(group)
