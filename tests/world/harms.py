@@ -123,7 +123,8 @@ class Harms:
             del self.full[node.id, harm.other]
 
     @contextlib.contextmanager
-    def doing(self, kind: str, node: Node, other_node: int = 0, choice: float = 0) -> Iterator[Harm]:
+    def doing(self, kind: str, node: Node, other_node: int = 0,
+              choice: float = 0) -> Iterator[Harm]:
         other = int(choice * 1000) % self.plan.disks if kind in DISKS else other_node
         harm = Harm(kind, node.id, other, choice, time.monotonic())
         self.story.harms.append(harm)

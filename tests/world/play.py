@@ -134,8 +134,9 @@ def main() -> None:
     plan = draw(options["seed"])
     plan = plan if options["only"] is None else plan.only(options["only"])
     model.begin()
+    on_start = debugger(options["gdb"], options["gdb_words"])
     play = Play(plan, Programs(Path(options["today"]), Path(options["released"]),
-                               options["variables"], debugger(options["gdb"], options["gdb_words"])))
+                               options["variables"], on_start))
     in_thread(play.story, play.run).join()
     story, trace = play.story, f"{model.MODEL.trace % 2**64:016x}"
     logs = sorted(model.ROOT.glob("*.log"))

@@ -122,12 +122,13 @@ def _lost_sectors(changes: list[Change], rng: random.Random) -> Callable[[int], 
         first = torn.position + rng.randrange(torn.size + 1)
         return lambda position: position + SECTOR > first
     salt, unit = rng.getrandbits(32), PAGE if way == "pages" else SECTOR
-    return lambda position: way == "all" or way != "none" and hash((salt, position // unit)) % 3 == 0
+    thirds = {"all": 3, "none": 0}.get(way, 1)
+    return lambda position: hash((salt, position // unit)) % 3 < thirds
 
 
 def _tear(fd: int, changes: list[Change], journal_end: int, rng: random.Random) -> None:
-    lost_cuts = [i for i, change in enumerate(changes) if change.is_cut and change.at >= journal_end]
-    count = lost_cuts[0] if lost_cuts else len(changes)
+    count = next((i for i, change in enumerate(changes)
+                  if change.is_cut and change.at >= journal_end), len(changes))
     for change in reversed(changes[count:]):
         _take_back(fd, change)
     is_lost = _lost_sectors(changes[:count], rng)
@@ -142,7 +143,8 @@ def _tear(fd: int, changes: list[Change], journal_end: int, rng: random.Random) 
                               min(end, change.position + change.size), SECTOR):
             if is_lost(position):
                 _restore(fd, change, position, min(end, position + SECTOR))
-    os.ftruncate(fd, rng.choice([size, min(sizes), rng.choice(sizes), rng.randint(min(sizes), size)]))
+    least = min(sizes)
+    os.ftruncate(fd, rng.choice([size, least, rng.choice(sizes), rng.randint(least, size)]))
 
 
 def cut(folder: Path, changes: bytes, kept: Path, rng: random.Random) -> None:

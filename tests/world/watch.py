@@ -105,7 +105,8 @@ class Watch:
 
     def _size(self, node: int, partition: Partition) -> int:
         """The bytes of a replica's log, without the space that is reserved behind them."""
-        return sum(len(file.read_bytes().rstrip(b"\0")) for folder in self.cluster.nodes[node].folders
+        return sum(len(file.read_bytes().rstrip(b"\0"))
+                   for folder in self.cluster.nodes[node].folders
                    for file in folder.glob("logs/{}-{}/*.log".format(*partition)))
 
     def sizes(self, topic: str) -> dict[Partition, int]:
