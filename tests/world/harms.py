@@ -5,10 +5,11 @@ import time
 from collections.abc import Iterator
 
 import model
+from damage import rot, wipe
 from hardware import HARDWARE
 from model import MODEL, MS, SECOND
 from nodes import BROKER_PORT, IDS, Cluster, Node
-from plan import DISKS
+from plan import DAMAGE, DISKS, DOWN
 from story import Harm
 
 CAPACITY_BYTES = 64 << 30
@@ -85,9 +86,10 @@ class Harms:
             back.is_cut = True
         elif harm.kind == "mute":
             out.closed_port = model.ANY_PORT
-        elif harm.kind == "unreached" or harm.kind == "oneway" and other == harm.other:
-            back.closed_port = back.closed_port or (BROKER_PORT if harm.choice < 0.6
-                                                    else model.ANY_PORT)
+        elif harm.kind == "closed" or harm.kind == "oneway" and other == harm.other:
+            back.closed_port = model.ANY_PORT
+        elif harm.kind == "unreached":
+            back.closed_port = back.closed_port or BROKER_PORT
         for link in out, back:
             if harm.kind == "lossy":
                 link.loses_one_in = between(4, 40, harm.choice)
@@ -103,6 +105,9 @@ class Harms:
             node.cut_power()
         elif harm.kind == "stop":
             node.stop()
+        elif harm.kind in DAMAGE:
+            node.stop() if harm.choice < 0.5 else node.kill()
+            self.story.tell(wipe(node) if harm.kind == "wipe" else rot(node))
         elif harm.kind == "pause":
             node.pause(True)
         elif harm.kind == "eio":
@@ -115,7 +120,7 @@ class Harms:
         if harm.kind == "eio":  # the operator repairs the disk, and starts the machine again
             node.host.disks[harm.other].failing_syncs = 0
             node.cut_power() if int(harm.choice * 100) % 2 else node.kill()
-        if harm.kind in ("kill", "power", "stop", "eio"):
+        if harm.kind in (*DOWN, *DAMAGE, "eio"):
             node.release()
         elif harm.kind == "pause":
             node.pause(any(other.kind == "pause" for other in left))
@@ -145,7 +150,6 @@ def describe(harm: Harm) -> str:
         "thin": f", {thin_bytes_per_s(harm.choice) // 1000} kB/s",
         "lossy": f", one packet in {between(4, 40, harm.choice)}",
         "cut": f", to node {harm.other}",
-        "oneway": f", from node {harm.other}{', the broker port' * (harm.choice < 0.6)}",
-        "unreached": ", the broker port" * (harm.choice < 0.6),
+        "oneway": f", from node {harm.other}",
         **dict.fromkeys(DISKS, f", disk {harm.other}")}
     return f"{harm.kind} node {harm.node}{details.get(harm.kind, '')}"

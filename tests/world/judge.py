@@ -8,8 +8,8 @@ from clients.findings import Finding
 from plan import MILD, Plan
 from story import Harm, Partition, Story
 
-ONE_HARM_S = 5.0  # what one harm may cost a cluster that was whole
-RECOVERY_S = 15.0  # what anything else may cost, from the last begin or end of a harm
+ONE_HARM_S = 5.0  # what one harm may cost a cluster that has recovered from all others
+RECOVERY_S = 10.0  # what anything else may cost, from the last begin or end of a harm
 CAUGHT_UP_S = 6.0  # a replica that has been well for so long has everything
 NOTICED_S = 2.0  # a record reaches the followers within this time
 
@@ -47,6 +47,8 @@ def _can_take_writes(plan: Plan, story: Story, partition: Partition, unwell: set
 def _is_owed(plan: Plan, story: Story, partition: Partition, last_write: float,
              start: float, end: float) -> bool:
     harms = [harm for harm in story.harms if harm.kind not in MILD and harm.overlaps(start, end)]
+    if [harm.kind for harm in harms] == ["unreached"]:  # it can still follow, and vote
+        return True
     return all(_has_quorum(plan, story, set(unwell), end)
                and _can_take_writes(plan, story, partition, set(unwell), last_write, end)
                for unwell in itertools.product(*(harm.nodes() for harm in harms)))
@@ -54,7 +56,8 @@ def _is_owed(plan: Plan, story: Story, partition: Partition, last_write: float,
 
 def _limit_s(story: Story, start: float, end: float) -> float:
     whole_at = max((moment for moment in story.whole_at if moment <= start), default=0)
-    harms = [harm for harm in story.harms if harm.overlaps(whole_at, end)]
+    since = max(whole_at, start - CAUGHT_UP_S)
+    harms = [harm for harm in story.harms if harm.overlaps(since, end)]
     return ONE_HARM_S if len(harms) <= 1 and all(h.ended_at >= end for h in harms) else RECOVERY_S
 
 

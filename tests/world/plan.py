@@ -12,10 +12,12 @@ EVERYBODY = -1  # as a step's role
 
 # The harms. README.md says what each does.
 DOWN = ("kill", "power", "stop")
+DAMAGE = ("wipe", "rot")  # of a node that is down
 DISKS = ("hang", "freeze", "full", "eio")
-LINKS = ("isolate", "deaf", "mute", "unreached", "cut", "oneway", "lossy", "thin")
+LINKS = ("isolate", "deaf", "mute", "closed", "unreached", "cut", "oneway", "lossy", "thin")
 MILD = ("slow", "far", "clock")
-HARMS = (*DOWN, "pause", *DISKS, *LINKS, *MILD)
+PASSING = (*DOWN, "pause", *DISKS, *LINKS, *MILD)
+HARMS = (*PASSING, *DAMAGE)
 PLAIN = (*DOWN, "pause", "isolate", "clock")
 TASKS = ("restart", "elect", "move", "move-disk", "add", "drain", "replace", "burst", "upgrade")
 
@@ -89,7 +91,7 @@ class Drawing:
     def step(self, kind: str, role: int, at_s: float, lasts_s: float = WHILE_WORK_LASTS) -> Step:
         return Step(kind, role, round(at_s, 3), round(lasts_s, 3), self.rng.random())
 
-    def harm(self, among: tuple[str, ...] = HARMS) -> str:
+    def harm(self, among: tuple[str, ...] = PASSING) -> str:
         return self.rng.choice([kind for kind in among if kind in self.harms])
 
     def task(self) -> str:
@@ -101,7 +103,7 @@ class Drawing:
 
     def storm(self) -> list[Step]:
         uniform = self.rng.uniform
-        steps = [self.step(self.harm(self.rng.choice([HARMS, DOWN])), self.rng.randrange(4),
+        steps = [self.step(self.harm(self.rng.choice([PASSING, DOWN])), self.rng.randrange(4),
                            uniform(0, 5), self.rng.choice([uniform(0.01, 0.5), uniform(0.5, 4)]))
                  for _ in range(self.rng.randint(2, 6))]
         return steps + [self.step(self.task(), self.rng.randrange(4), uniform(0, 4))
@@ -132,20 +134,30 @@ class Drawing:
         """A node has the same harm again and again. Soon after the last time, another one fails."""
         kind, times = self.harm(("hang", "full", "pause", "unreached")), self.rng.randint(1, 3)
         starts = [0, 9, 23][:times]  # each when the demotion before it has just ended
+        soon_s = self.rng.choice([0.5, 3, 6.5, 6.5])
         return [*(self.step(kind, 0, at_s, 3.2) for at_s in starts),
-                self.step(self.harm(DOWN), 1, starts[-1] + 3.2 + self.rng.uniform(0, 7), 11)]
+                self.step(self.harm(DOWN), 1, starts[-1] + 3.2 + soon_s, 11)]
 
     def meanwhile(self) -> list[Step]:
         """One node stays harmed, while others fail for a moment."""
-        at_s, lasts_s, kind = self.rng.uniform(3, 5), self.rng.uniform(0.5, 3), self.harm(PLAIN)
-        return [self.step(self.harm(self.rng.choice([HARMS, (*LINKS, "pause")])), 0, 0,
-                          at_s + lasts_s + 11),
+        at_s, lasts_s = self.rng.uniform(3, 5), self.rng.uniform(0.5, 4)
+        kind = self.harm(self.rng.choice([PLAIN, ("pause",)]))
+        lasting = self.harm(self.rng.choice([PASSING, PASSING, ("unreached", "clock")]))
+        return [self.step(lasting, 0, 0, at_s + lasts_s + 11),
                 *(self.step(kind, role, at_s, lasts_s) for role in (1, 2)[:self.rng.randint(1, 2)])]
+
+    def everywhere(self) -> list[Step]:
+        kind = self.harm(("full", "hang", "pause", "isolate", "stop"))
+        return [self.step(kind, EVERYBODY, 0, self.rng.uniform(1, 6))]
+
+    def damage(self) -> list[Step]:
+        return [self.step(self.harm(DAMAGE), 0, 0, self.rng.uniform(0.1, 3))]
 
     def act(self) -> Act:
         weights: dict[Callable[[], list[Step]], int] = {
             self.lone: 6, self.storm: 6, self.blackout: 2, self.work: 5, self.backlog: 1,
-            self.relapse: 1, self.meanwhile: 2}
+            self.relapse: 1, self.meanwhile: 2, self.everywhere: 1,
+            self.damage: 2 * ("rot" in self.harms)}
         kind = self.rng.choices(list(weights), list(weights.values()))[0]
         return Act(kind.__name__, tuple(kind()), self.rng.random())
 
@@ -156,10 +168,12 @@ def _one_at_most(act: Act, kinds: tuple[str, ...]) -> Act:
     return act._replace(steps=tuple(step for step in act.steps if step not in more))
 
 
-def _draw_acts(rng: random.Random, has_released: bool, has_write_caching: bool) -> tuple[Act, ...]:
-    # A failed sync damages a copy, and so does a power cut under write.caching. Both together
-    # could destroy all copies, so write.caching gets one power cut for each act and no failed sync.
-    harms = tuple(kind for kind in HARMS if kind != "eio" or not has_write_caching)
+def _draw_acts(rng: random.Random, has_released: bool, min_isr: int,
+               has_write_caching: bool) -> tuple[Act, ...]:
+    # Only one copy may be damaged, and it must not be the only one. A failed sync damages a copy,
+    # and so does a power cut under write.caching.
+    too_much = ("eio", *DAMAGE) if has_write_caching else DAMAGE if min_isr == 1 else ()
+    harms = tuple(kind for kind in HARMS if kind not in too_much)
     acts = [Drawing(rng, harms).act() for _ in range(ACTS - has_released)]
     if has_released:  # it cannot be mended, so it meets only the harms that it handles well
         before = Drawing(rng, PLAIN)
@@ -190,4 +204,4 @@ def draw(seed: int) -> Plan:
         released=released,
         clients=ClientPlan(replicas=replicas, min_isr=min_isr, partitions=3, kinds=kinds,
                            topic_settings={"write.caching": "true"} if has_write_caching else {}),
-        acts=_draw_acts(rng, bool(released), has_write_caching))
+        acts=_draw_acts(rng, bool(released), min_isr, has_write_caching))

@@ -24,6 +24,7 @@ from watch import Watch, until
 FORMED_S = 30
 WHOLE_S = 120  # the third demotion in a row lasts 20 s, and the fifth 80 s
 WARM_UP_S = 1.0
+CATCH_UP_S = 15  # beside the time that a thin link needs for the bytes
 
 
 class Play:
@@ -110,7 +111,7 @@ class Play:
 
     def _await_catch_up(self, node: Node, step: Step) -> None:
         """Every follower that gets bytes catches up."""
-        limit_s = judge.RECOVERY_S + (step.kind == "thin") * (
+        limit_s = CATCH_UP_S + (step.kind == "thin") * (
             2 * BURST_BYTES / thin_bytes_per_s(step.choice))
         sizes = self.watch.sizes("idempotent")
         if not until(lambda: self.watch.has_caught_up(node.id, sizes), limit_s):

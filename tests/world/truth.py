@@ -10,7 +10,7 @@ from watch import until
 TOLD_S = 6.5  # so long after a harm has begun, it must be reported
 FORGOTTEN_S = 120  # so long after the cluster is whole again, nothing may be reported
 
-GONE = ("kill", "power", "stop", "pause", "isolate", "deaf")  # the node is no broker any more
+GONE = ("kill", "power", "stop", "pause", "isolate", "deaf", "closed")  # it is no broker any more
 HALF_BROKEN = ("hang", "freeze", "full", "mute", "unreached")
 
 
@@ -36,7 +36,7 @@ def check_reported(cluster: Cluster, harm: Harm) -> None:
     well = cluster.well()
     for node in well if harm.kind in (*GONE, *HALF_BROKEN) else []:
         _expect_probe(cluster, node, "readyz", 200, harm)
-    if harm.kind in ("isolate", "deaf", *HALF_BROKEN):
+    if harm.kind in ("isolate", "deaf", "closed", *HALF_BROKEN):
         _expect_probe(cluster, harm.node, "livez", 200, harm)
         if harm.kind not in ("hang", "freeze", "full") or cluster.plan.disks == 1:
             _expect_probe(cluster, harm.node, "readyz", 503, harm)
