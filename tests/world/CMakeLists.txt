@@ -1,4 +1,8 @@
-add_test(NAME world_checks
-         COMMAND ${Python3_EXECUTABLE} -B -m clients.selftest
+add_test(NAME world_clients_checks COMMAND ${Python3_EXECUTABLE} -B -m clients.selftest
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-set_tests_properties(world_checks PROPERTIES LABELS world TIMEOUT 60)
+add_test(NAME world_selftests COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/selftests/run -q)
+set_tests_properties(world_clients_checks world_selftests PROPERTIES
+  LABELS world
+  TIMEOUT 900
+  SKIP_RETURN_CODE 77
+  ENVIRONMENT "MILLRACE=$<TARGET_FILE:millrace>;MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients")

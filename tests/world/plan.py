@@ -194,14 +194,18 @@ def draw(seed: int) -> Plan:
     released = tuple(rng.sample(range(1, nodes + 1), rng.randint(1, nodes) * (rng.random() < 0.1)))
     kinds = ("idempotent", "acks1", *rng.sample([kind for kind in KINDS
                                                  if kind not in ("idempotent", "acks1")], 2))
+    acts = _draw_acts(rng, bool(released), min_isr, has_write_caching)
+    has_rot = any(step.kind == "rot" for act in acts for step in act.steps)
+    settings = {name: rng.choice([values[0], *values]) for name, values in SETTINGS.items()}
     return Plan(
         seed=seed, nodes=nodes, voters=5 if nodes == 5 and rng.random() < 0.5 else 3,
         disks=rng.choice([1, 1, 2, 3]),
         hardware=rng.choice(["nvme", "nvme", "cloud", "cloud", "cloud125", "sites"]),
         preempts_one_in=rng.choice([16, 64, 256]), cold_one_in=rng.choice([0, 0, 4, 32]),
         window_bytes=rng.choice([4 << 20, 4 << 20, 128 << 10]),
-        settings={name: rng.choice([values[0], *values]) for name, values in SETTINGS.items()},
+        settings=settings | ({"log.scrub.interval.ms": 3000} if has_rot else {}),
         released=released,
         clients=ClientPlan(replicas=replicas, min_isr=min_isr, partitions=3, kinds=kinds,
-                           topic_settings={"write.caching": "true"} if has_write_caching else {}),
-        acts=_draw_acts(rng, bool(released), min_isr, has_write_caching))
+                           topic_settings={"write.caching": "true"} if has_write_caching else {},
+                           has_damage=has_rot),
+        acts=acts)

@@ -165,7 +165,7 @@ static void break_off(struct socket s, int error)
         return;
     e->is_broken = true;
     e->is_connecting = false;
-    e->error = error;
+    e->error = error == ECONNRESET && has_peer_ended_stream(s) ? EPIPE : error;
     announce(s);
 }
 

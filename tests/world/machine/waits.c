@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/select.h>
+#include <sys/stat.h>
 
 #include "tests/world/machine/clock.h"
 #include "tests/world/machine/descriptors.h"
@@ -74,8 +75,10 @@ void waits_forget(int fd)
         if (d->watches == all)
             all->count = 0;
     }
-    if (d->socket.connection == NULL && d->file == NULL && !d->is_eventfd)
-        waits_announce(fd); /* it may have another end, which is hung up now */
+    struct stat64 st;
+    if (d->socket.connection == NULL && d->file == NULL && REAL(fstat64)(fd, &st) == 0 &&
+        (S_ISSOCK(st.st_mode) || S_ISFIFO(st.st_mode)))
+        waits_announce(fd); /* its other end is hung up now */
 }
 
 int epoll_ctl(int epoll_fd, int operation, int fd, struct epoll_event *wanted)

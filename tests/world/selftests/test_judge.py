@@ -1,0 +1,50 @@
+"""The rules of progress and harm, on stories made by hand. The partition is on nodes 1, 2 and 3."""
+from dataclasses import replace
+
+import pytest
+
+import judge
+from clients import ClientPlan, Write
+from plan import draw
+from story import Harm, Placement, Story
+
+
+def story_of(harms):
+    return Story(began_at=0, whole_at=[1], placements={("t", 0): [Placement(0, (1, 2, 3))]},
+                 harms=[Harm(kind, node, node % 3 + 1, 0, *times) for kind, node, *times in harms])
+
+
+@pytest.mark.parametrize("harms, pause_s, min_isr, is_finding", [
+    ([], 5.1, 2, True),
+    ([("kill", 1, 20, 60)], 4.9, 2, False),
+    ([("kill", 1, 20, 60)], 5.1, 2, True),
+    ([("oneway", 1, 20, 60)], 5.1, 2, True),
+    ([("slow", 1, 20, 60)], 5.1, 2, True),
+    ([("kill", 1, 20, 60)], 30, 3, False),  # the partition needs it
+    ([("unreached", 1, 20, 60)], 5.1, 3, True),  # it can follow
+    ([("kill", 1, 20, 60), ("full", 2, 20, 60)], 49, 2, False),
+    ([("kill", 1, 20, 60), ("full", 2, 20, 60)], 51, 2, True),
+    ([("kill", 1, 20, 60), ("pause", 2, 20, 25)], 15.1, 2, True),
+    ([("hang", 2, 5, 10), ("kill", 1, 20, 60)], 5.1, 2, True),  # node 2 has caught up long ago
+    ([("hang", 2, 5, 19), ("kill", 1, 20, 60)], 9.9, 2, False),
+    ([("hang", 2, 5, 21), ("hang", 3, 5, 21), ("kill", 1, 20, 60)], 30, 1, False),  # 1 was alone
+])
+def test_a_partition_must_take_writes_while_it_can(harms, pause_s, min_isr, is_finding):
+    plan = replace(draw(1), voters=3, clients=ClientPlan(3, min_isr, 1))
+    writes = [Write("t", 0, -1, 1, at, at, 0) for at in (20, 20 + pause_s)]
+    assert any(judge.stalls(plan, story_of(harms), writes, 21 + pause_s)) == is_finding
+
+
+@pytest.mark.parametrize("harms, is_finding", [
+    ([], True),
+    ([("slow", 1, 10, 30)], True),
+    ([("stop", 1, 20, 30)], True),
+    ([("kill", 2, 20, 30)], True),
+    ([("kill", 1, 25, 30)], True),  # the followers had time enough
+    ([("kill", 1, 20.1, 30)], False),
+    ([("isolate", 1, 19, 30)], False),
+    ([("pause", 2, 10, 40), ("kill", 1, 25, 30)], False),
+])
+def test_a_record_with_acks_1_is_lost_only_with_its_leader(harms, is_finding):
+    lost = [Write("t", 0, 1, 1, 20, 20, 0)]
+    assert any(judge.needless_losses(story_of(harms), lost)) == is_finding

@@ -1,0 +1,39 @@
+"""What the runner gives somebody who has a finding."""
+import itertools
+import pathlib
+import re
+import shutil
+import subprocess
+
+import pytest
+
+from plan import draw
+
+ROOT = pathlib.Path(__file__).parents[3]
+
+
+def run(*words):
+    ended = subprocess.run(words, cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                           stdin=subprocess.DEVNULL, text=True, timeout=900)
+    if ended.returncode == 77:
+        pytest.skip(ended.stdout)
+    return ended.stdout
+
+
+def trace(output):
+    return re.search(r"trace ([0-9a-f]{32})", output)[1]
+
+
+def first_seed(is_wanted):
+    return next(str(seed) for seed in itertools.count(1)
+                if not (plan := draw(seed)).released and is_wanted(plan))
+
+
+@pytest.mark.skipif(not shutil.which("gdb"), reason="gdb is not installed")
+def test_a_seed_takes_the_same_course_under_gdb(tmp_path):
+    words = ["tests/world/run", first_seed(lambda plan: plan.acts[0].steps[0].kind == "slow"),
+             "--only=1", f"--logs={tmp_path}"]
+    stopped = run(*words, "--gdb=1",
+                  "--gdb-options=-batch -ex 'tbreak produce_begin' -ex continue -ex 'bt 1'")
+    assert re.search(r"#0 .*produce_begin", stopped), stopped
+    assert trace(stopped) == trace(run(*words))
