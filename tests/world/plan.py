@@ -18,7 +18,7 @@ LINKS = ("isolate", "deaf", "mute", "closed", "unreached", "cut", "oneway", "los
 MILD = ("slow", "far", "clock")
 PASSING = (*DOWN, "pause", *DISKS, *LINKS, *MILD)
 HARMS = (*PASSING, *DAMAGE)
-PLAIN = (*DOWN, "pause", "isolate", "clock")
+PLAIN = (*DOWN, "pause", "isolate")
 TASKS = ("restart", "elect", "move", "move-disk", "add", "drain", "replace", "burst", "upgrade")
 
 SETTINGS: dict[str, tuple[object, ...]] = {  # the first value is the usual one
@@ -128,7 +128,7 @@ class Drawing:
     def backlog(self) -> list[Step]:
         """A node returns to records that it has missed, by a hard way."""
         return [self.step(self.harm(DOWN), 0, 0, 3), self.step("burst", 0, 0.5),
-                self.step(self.harm(("thin", "slow", "far", "clock")), 0, 2.5)]
+                self.step(self.harm(("thin", "thin", "slow", "far")), 0, 2.5)]
 
     def relapse(self) -> list[Step]:
         """A node has the same harm again and again. Soon after the last time, another one fails."""
@@ -142,7 +142,7 @@ class Drawing:
         """One node stays harmed, while others fail for a moment."""
         at_s, lasts_s = self.rng.uniform(3, 5), self.rng.uniform(0.5, 4)
         kind = self.harm(self.rng.choice([PLAIN, ("pause",)]))
-        lasting = self.harm(self.rng.choice([PASSING, PASSING, ("unreached", "clock")]))
+        lasting = self.harm(self.rng.choice([PASSING, PASSING, ("unreached", "pause")]))
         return [self.step(lasting, 0, 0, at_s + lasts_s + 11),
                 *(self.step(kind, role, at_s, lasts_s) for role in (1, 2)[:self.rng.randint(1, 2)])]
 
@@ -155,7 +155,7 @@ class Drawing:
 
     def act(self) -> Act:
         weights: dict[Callable[[], list[Step]], int] = {
-            self.lone: 6, self.storm: 6, self.blackout: 2, self.work: 5, self.backlog: 1,
+            self.lone: 6, self.storm: 6, self.blackout: 2, self.work: 5, self.backlog: 1 * ("thin" in self.harms),
             self.relapse: 1, self.meanwhile: 2, self.everywhere: 1,
             self.damage: 2 * ("rot" in self.harms)}
         kind = self.rng.choices(list(weights), list(weights.values()))[0]

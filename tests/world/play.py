@@ -1,4 +1,5 @@
 """Plays one seed. `enter` starts this with the options as JSON, and it prints its result so."""
+import gc
 import hashlib
 import json
 import os
@@ -131,6 +132,7 @@ def debugger(node_to_debug: int, commands: list[str]) -> Any:
 
 
 def main() -> None:
+    gc.disable()  # it would close forgotten sockets at moments that the seed does not decide
     options = json.loads(sys.argv[1])
     plan = draw(options["seed"])
     plan = plan if options["only"] is None else plan.only(options["only"])

@@ -93,7 +93,8 @@ class Operator:
                   "log_dirs": [str(self.rng.choice(node.folders) / "logs") if n == node.id
                                else "any" for n in state.replicas]}
                  for (topic, index), state in self.watch.latest.partitions.items()
-                 if node.id in state.replicas and len(state.replicas) == self.plan.clients.replicas]
+                 if topic in self.clients.topics and node.id in state.replicas
+                 and len(state.replicas) == self.plan.clients.replicas]
         if moves:
             (ROOT / "plan.json").write_text(json.dumps({"partitions": moves}))
             self.command("move", "start", "--plan", ROOT / "plan.json", "--yes", "--wait")

@@ -49,7 +49,8 @@ int clock_gettime(clockid_t id, struct timespec *out)
     if (own_thread == NULL)
         return REAL(clock_gettime)(id, out);
     struct model *m = &shared->model;
-    m->now_ns += m->tick_ns; /* so that a loop that only watches the clock ends */
+    if (own_process != 0)
+        m->now_ns += m->tick_ns; /* so that a loop that only watches the clock ends */
     bool is_wall = id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE;
     *out = clock_timespec(is_wall ? clock_wall_ns()
                                   : m->now_ns + m->hosts[own_host].monotonic_ahead_ns);

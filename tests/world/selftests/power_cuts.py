@@ -1,4 +1,4 @@
-"""Runs in a world. A program changes files and loses power, many times. Prints all that was left."""
+"""Runs in a world. A program changes files and loses power, many times. Prints what was left."""
 import json
 import random
 import sys
