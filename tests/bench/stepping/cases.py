@@ -1,18 +1,23 @@
 """The cases: a model, a load, and an aim."""
+from __future__ import annotations
+
 import functools
 import math
+import time
 from collections.abc import Callable
 from dataclasses import dataclass
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
-from clients import Load, Topic, consume, produce, produce_body, refused
-from clock import MS, NODES, SECOND, Failed
 from coordinated import Committer, Transactor
-from models import Model
+from hardware import Hardware
 from raw import wire
-from rig import Rig
+from traffic import NODES, Load, Topic, consume, produce, produce_body, refused
+
+if TYPE_CHECKING:  # main.py lists the cases outside a world
+    from rig import Rig
 
 LONE_RECORDS = 9
+LONE_BYTES_MAX = 8192  # a sync writes whole pages, and the record may lie on two
 
 
 @dataclass
@@ -32,55 +37,53 @@ class Aim(NamedTuple):
     bound: float
 
 
-def percentiles(took: list[int]) -> tuple[float, float]:
+def percentiles(took: list[float]) -> tuple[float, float]:
     ordered = sorted(took)
     if not ordered:
         return math.inf, math.inf
-    return ordered[len(ordered) // 2] / MS, ordered[len(ordered) * 99 // 100] / MS
+    return ordered[len(ordered) // 2] * 1000, ordered[len(ordered) * 99 // 100] * 1000
 
 
 class Run:
     """One case on one cluster. `seconds` replaces the time for which the case measures."""
 
-    def __init__(self, rig: Rig, model: Model, consumers: int, seconds: float | None) -> None:
+    def __init__(self, rig: Rig, model: Hardware, consumers: int, seconds: float | None) -> None:
         self.rig, self.model, self.consumers, self.seconds = rig, model, consumers, seconds
         self.offsets: list[list[int]] = []
 
     def begin(self) -> Figures:
         """Applies the model, and checks that a lone record takes R + S."""
-        rig, clock, took = self.rig, self.rig.clock, []
+        rig, took = self.rig, []
         Topic(rig, "lone", 1)
         rig.apply(self.model)
-        expected = round(self.model.trip_ms * MS) + round(self.model.sync_ms * MS)
+        least_ns = round((self.model.trip_ms + self.model.sync_ms) * 1e6)
+        most_ns = least_ns + LONE_BYTES_MAX * 1000 // self.model.mb_s
         for _ in range(LONE_RECORDS):
-            clock.run_for(expected + 10 * MS)
-            began = clock.now
-            if refused(rig.admins[1].call(wire.PRODUCE, 7, produce_body("lone", {0: 1}, 1024))):
-                raise Failed("a lone record was refused")
-            took.append(clock.now - began)
+            rig.run_for(least_ns / 1e9 + 0.01)
+            began_ns = time.monotonic_ns()
+            answer = rig.admins[1].call(wire.PRODUCE, 7, produce_body("lone", {0: 1}, 1024))
+            assert not refused(answer), "a lone record was refused"
+            took.append(time.monotonic_ns() - began_ns)
         # A sync of something else may delay one record, but none can be faster.
-        if set(sorted(took)[:LONE_RECORDS // 2 + 1]) != {expected}:
-            raise Failed(f"this run cannot be trusted: a lone record must take R + S = "
-                         f"{expected / MS} ms, but these took {[t / MS for t in took]}")
-        return Figures(*percentiles(took))
+        assert least_ns <= min(took) and sorted(took)[LONE_RECORDS // 2] <= most_ns, (
+            f"this run cannot be trusted: a lone record must take R + S = {least_ns / 1e6} ms, "
+            f"but these took {[ns / 1e6 for ns in took]}")
+        return Figures(*percentiles([ns / 1e9 for ns in took]))
 
-    def start_load(self, topic: Topic, load: Load) -> list[int]:
+    def start_load(self, topic: Topic, load: Load) -> list[float]:
         self.offsets += [consume(topic) for _ in range(self.consumers)]
         return produce(topic, load)
 
-    def pause(self, seconds: float) -> None:
-        self.rig.clock.run_for(seconds * SECOND)
-
-    def measure(self, seconds: float, took: list[int], record_bytes: int = 0,
-                carried: list[int] | None = None) -> Figures:
+    def measure(self, seconds: float, took: list[float], record_bytes: int = 0,
+                carried: list[float] | None = None) -> Figures:
         """Times what is acknowledged from now on. The bytes are those of `carried`, if given."""
         def counts() -> tuple[int, int, int, int]:
             return (len(took if carried is None else carried) * record_bytes,
                     sum(map(sum, self.offsets)) * record_bytes,
-                    sum(d.syncs for d in self.rig.disks), sum(d.bytes for d in self.rig.disks))
-        seconds = self.seconds or seconds
+                    sum(d.syncs for d in disks), sum(d.bytes for d in disks))
+        seconds, disks = self.seconds or seconds, [self.rig.disk(node) for node in NODES]
         first, before = len(took), counts()
-        self.pause(seconds)
+        self.rig.run_for(seconds)
         acked, read, syncs, written = ((b - a) / seconds for a, b in zip(before, counts()))
         return Figures(*percentiles(took[first:]), mb_s=acked / 1e6 if record_bytes else None,
                        read_mb_s=read / 1e6 if self.offsets else None, syncs=syncs / len(NODES),
@@ -94,7 +97,7 @@ def wide_topic(run: Run, load: Load) -> Topic:
         for node in NODES:
             body = produce_body(topic.name, dict.fromkeys(topic.led_by(node), 1), 1)
             run.rig.admins[node].call(wire.PRODUCE, 7, body)
-        run.pause(0.01)
+        run.rig.run_for(0.01)
     return topic
 
 
@@ -102,7 +105,7 @@ def steady(load: Load, warm_s: float, seconds: float, run: Run) -> Figures:
     topic = wide_topic(run, load)
     run.begin()
     took = run.start_load(topic, load)
-    run.pause(warm_s)
+    run.rig.run_for(warm_s)
     return run.measure(seconds, took, load.record_bytes)
 
 
@@ -112,11 +115,11 @@ def stall(disks: int, run: Run) -> Figures:
     topic, nodes = wide_topic(run, load), run.rig.controller_last()
     run.begin()
     took = run.start_load(topic, load)
-    run.pause(1.5)
+    run.rig.run_for(1.5)
     usual = run.measure(2, took)
     for node in nodes[:disks]:
-        run.rig.stall(node, 3 * SECOND)
-    run.pause(3 + 15)
+        run.rig.stall(node, 3)
+    run.rig.run_for(3 + 15)
     figures = run.measure(3, took, load.record_bytes)
     figures.usual_p50 = usual.p50
     return figures
@@ -128,7 +131,7 @@ def quiet_beside(flood: Load, quiet: Load, seconds: float, run: Run) -> Figures:
     took = produce(other, quiet)
     usual = run.measure(seconds, took)
     carried = run.start_load(flooded, flood)
-    run.pause(seconds)
+    run.rig.run_for(seconds)
     figures = run.measure(seconds, took, flood.record_bytes, carried)
     figures.usual_p50 = usual.p50
     return figures
@@ -138,15 +141,15 @@ def coordinated(timed: str, has_commits: bool, run: Run) -> Figures:
     """Controller, coordinator and leader are three nodes, as they mostly are in a large cluster."""
     leader, coordinator, controller = run.rig.controller_last()
     topic = Topic(run.rig, "load", 1, leader)
-    took: dict[str, list[int]] = {"commits": [], "transactions": []}
+    took: dict[str, list[float]] = {"commits": [], "transactions": []}
     clients = [Transactor(topic, coordinator, took["transactions"])]
     if has_commits:
         clients += [Committer(topic, node, [] if node == controller else took["commits"])
                     for node in NODES]
     run.begin()
     for client in clients:
-        client.start()
-    run.pause(0.1)
+        run.rig.in_thread(client.run)
+    run.rig.run_for(0.1)
     return run.measure(0.6, took[timed])
 
 

@@ -1,36 +1,59 @@
 """Count the system calls, node-wide locks and syncs of a Produce, and a Fetch's allocations.
 
-Three nodes run on the stepped clock. A timer, or a thread that finds a lock taken, only adds to a
-count. So each count is the least of several tries, however busy the machine is. The status is 1 if
-a count is above its bound, and 77 if this machine lacks something.
+    counts.py COUNTING_LIBRARY plain|TLS PROGRAM
+
+Three nodes run in a world. A timer only adds to a count, so each count is the least of several
+tries. The status is 1 if a count is above its bound, and 77 if this machine lacks something.
 """
-import argparse
+import ctypes
+import mmap
+import os
 import re
 import shutil
-import signal
-import subprocess
 import sys
-import tempfile
+import time
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
-from clients import produce_body, refused
-from clock import MS, Failed, keep_to_one_core
-from main import lack
-from models import MODELS
+import model
+from hardware import HARDWARE
 from raw import api, wire
-from rig import Rig, build_library, running
-from sockets import Connection
+from raw.wire import Connection
+from rig import Rig
+from traffic import NODES, produce_body, refused
 
-MODEL = MODELS["cloud16k"]
+MODEL = HARDWARE["cloud16k"]
 SETTINGS = {"num.network.threads": "16", "log.journal.after.flushes": "128"}
 BATCHES = 64
 TRIES = 24
 LEADER, FOLLOWER = 1, 2
-# The calls of the preloaded library. It makes none for a sync, so the disks count those.
-NOT_COUNTED = "pause,rt_sigreturn,%fstat"
+# The world makes these calls for itself, or in the place of those that counted.c counts.
+NOT_TRACED = ("futex,fcntl,%fstat,read,readv,pread64,write,writev,pwritev2,epoll_wait,epoll_ctl,"
+              "?poll,ioctl")
+SKIPPED = 77
+
+
+class Call(ctypes.Structure):
+    _fields_ = [("name", ctypes.c_char * 24), ("count", ctypes.c_int64)]
+
+
+class Counted(ctypes.Structure):
+    """See counted.c."""
+    _fields_ = [("allocations", ctypes.c_int64), ("openssl_allocations", ctypes.c_int64),
+                ("calls", Call * 64), ("locks_count", ctypes.c_int64),
+                ("locks", ctypes.c_int64 * 65536)]
+
+
+def count_anew(rig: Rig) -> dict[int, Counted]:
+    """Returns what each node counts from now on."""
+    found = {}
+    for node in NODES:
+        with open(f"/dev/shm/counted-{rig.pid(node)}", "r+b") as file:
+            found[node] = Counted.from_buffer(mmap.mmap(file.fileno(), 0))
+        ctypes.memset(ctypes.byref(found[node]), 0, Counted.locks.offset)
+    return found
 
 
 class Count(NamedTuple):
@@ -40,64 +63,68 @@ class Count(NamedTuple):
     parts: str = ""
 
 
-class Untraceable(Exception):
-    """This machine does not let strace attach."""
+def produce(conn: Connection, topic: str, partitions: Iterable[int], size: int = 1024) -> float:
+    """Returns how many ms it took."""
+    began, body = time.monotonic(), produce_body(topic, dict.fromkeys(partitions, 1), size)
+    assert not refused(conn.call(wire.PRODUCE, 7, body)), "a Produce was refused"
+    took_ms = (time.monotonic() - began) * 1000
+    time.sleep(1e-6)  # the nodes finish what they do at this moment
+    return took_ms
 
 
-def produce(conn: Connection, topic: str, partitions: Iterable[int], size: int = 1024) -> int:
-    """Returns how long it took."""
-    began = conn.clock.now
-    if refused(conn.call(wire.PRODUCE, 7, produce_body(topic, dict.fromkeys(partitions, 1), size))):
-        raise Failed("a Produce was refused")
-    return conn.clock.now - began
+def attach_strace(rig: Rig, calls: Path) -> None:
+    """It runs outside the world, and ends with it."""
+    said = model.ROOT / "strace"
+    said.touch()
+    pid = os.posix_spawnp(
+        "strace", ["strace", "-f", "-e", f"trace=!{NOT_TRACED}", "-e", "raw=all", "-o", calls,
+                   *(f"-p{rig.pid(node)}" for node in NODES)], {},
+        file_actions=[(os.POSIX_SPAWN_OPEN, 2, said, os.O_WRONLY, 0)])
+    while said.read_text().count(" attached") < len(NODES):
+        if os.waitpid(pid, os.WNOHANG)[0]:
+            print(f"skipped: {said.read_text()}", file=sys.stderr)
+            sys.exit(SKIPPED)
+        model.stand_still(0.01)
 
 
 def system_calls(rig: Rig) -> Count:
-    file, tries = rig.folder / "calls", []
-    pids = [f"-p{process.pid}" for process in rig.clock.processes]
-    with subprocess.Popen(["strace", "-f", "-e", f"trace=!{NOT_COUNTED}", "-e", "raw=all",
-                           "-o", file, *pids], stderr=subprocess.PIPE, text=True) as strace:
-        try:
-            assert strace.stderr is not None
-            for _ in pids:
-                if " attached" not in (line := strace.stderr.readline()):
-                    raise Untraceable(line.strip())
-            with file.open() as trace:
-                for partition in [*range(TRIES)] * 4:  # threads that collide add calls
-                    rig.clock.run_for(MS)
-                    trace.read()
-                    syncs = sum(disk.syncs for disk in rig.disks)
-                    produce(rig.admins[LEADER], "wide", [partition])
-                    calls = Counter(re.findall(r"^\d+ +(\w+)\(", trace.read(), re.MULTILINE))
-                    calls["fdatasync"] = sum(disk.syncs for disk in rig.disks) - syncs
-                    tries.append(calls)
-        finally:
-            strace.kill()
+    """strace sees the calls that reach the kernel, and counted.c those that the world takes."""
+    attach_strace(rig, file := model.ROOT / "calls")
+    tries = []
+    with file.open() as trace:
+        for partition in [*range(TRIES)] * 4:  # the order of the threads may add calls
+            rig.run_for(0.001)
+            trace.read()
+            nodes = count_anew(rig)
+            produce(rig.admins[LEADER], "wide", [partition])
+            calls = Counter(re.findall(r"^\d+ +(\w+)\(", trace.read(), re.MULTILINE))
+            for call in (call for counted in nodes.values() for call in counted.calls):
+                calls[call.name.decode()] += call.count
+            tries.append(+calls)
+        rig.create("traced", [list(NODES)])
+        rig.run_for(0.2)
+        assert "mkdir" in trace.read(), "strace does not even see a new folder"
     least = min(tries, key=Counter.total)
-    if not least["pwrite64"]:
-        raise Failed(f"strace saw no write: {least}")
+    assert least["pwrite64"], f"no write was seen: {least}"
     return Count("system calls of a Produce of 1 KiB, on all nodes", least.total(), 45,
                  ", ".join(f"{count} {name}" for name, count in least.most_common()))
 
 
-def locks_of(conn: Connection, partitions: Iterable[int]) -> dict[int, Counter[int]]:
+def locks_of(rig: Rig, conn: Connection, partitions: Iterable[int]) -> dict[int, Counter[int]]:
     """Returns how often each node took each mutex."""
-    nodes = conn.clock.shared.locks
-    for locks in nodes:
-        locks.count = 0
+    nodes = count_anew(rig)
     produce(conn, "wide", partitions)
-    return {node: Counter(locks.addresses[:locks.count]) for node, locks in enumerate(nodes, 1)}
+    return {node: Counter(each.locks[:each.locks_count]) for node, each in nodes.items()}
 
 
 def node_wide_locks(rig: Rig) -> Iterator[Count]:
     """A lock is node-wide if a Produce takes it whatever its partition and its connection are."""
     connections = [rig.connect(LEADER) for _ in range(8)]
-    lone = [locks_of(connections[partition % 8], [partition]) for partition in range(TRIES)]
-    wide = [locks_of(rig.admins[LEADER], range(BATCHES)) for _ in range(TRIES // 4)]
+    lone = [locks_of(rig, connections[partition % 8], [partition]) for partition in range(TRIES)]
+    wide = [locks_of(rig, rig.admins[LEADER], range(BATCHES)) for _ in range(TRIES // 4)]
     for node, role in (LEADER, "leader"), (FOLLOWER, "follower"):
         common = set.intersection(*(set(taken[node]) for taken in lone))
-        if not common:
-            raise Failed("not even the lock of the journal was seen")
+        assert common, "not even the lock of the journal was seen"
         yield Count(f"node-wide locks for each batch, on a {role}",
                     sum(min(taken[node][lock] for taken in wide) // BATCHES for lock in common), 1,
                     f"{min(sum(taken[node][lock] for lock in common) for taken in lone)}"
@@ -105,31 +132,29 @@ def node_wide_locks(rig: Rig) -> Iterator[Count]:
 
 
 def create(rig: Rig, name: str, partitions: int, **settings: str) -> None:
-    places = [(partition, [1, 2, 3]) for partition in range(partitions)]
-    spec = api.topic_spec(name, -1, -1, places, settings)
-    if api.create_topics(rig.admins[1], [spec])[name].error:
-        raise Failed(f"the topic {name} was refused")
-    rig.clock.run_for(200 * MS)  # the followers begin to fetch
+    rig.create(name, [list(NODES)] * partitions, **settings)
+    rig.run_for(0.2)  # the followers begin to fetch
 
 
 def syncs_in_a_row(rig: Rig) -> Iterator[Count]:
     create(rig, "rolled", 4, **{"segment.bytes": str(1 << 20)})
     for what in "the first record of a partition", "a new segment":
-        before = rig.disks[0].syncs
+        before = rig.disk(LEADER).syncs
         took = min(produce(rig.admins[LEADER], "rolled", [p], 600_000) for p in range(4))
-        yield Count(f"syncs in a row for {what}", (took / MS - MODEL.trip_ms) / MODEL.sync_ms, 2,
-                    f"{(rig.disks[0].syncs - before) // 4} in all")
+        syncs = round(took - MODEL.trip_ms, 3) // MODEL.sync_ms  # the bytes take the rest
+        yield Count(f"syncs in a row for {what}", syncs, 2,
+                    f"{(rig.disk(LEADER).syncs - before) // 4} in all")
 
 
 def allocations(rig: Rig) -> Iterator[Count]:
-    shared, conn, tries = rig.clock.shared, rig.connect(LEADER), []
+    conn, tries = rig.connect(LEADER), []
     create(rig, "fetched", 1)
     produce(rig.admins[LEADER], "fetched", [0], 960 << 10)
     for _ in range(TRIES // 4):
-        shared.allocations = shared.openssl_allocations = 0
-        if not api.fetch(conn, [("fetched", 0, 0)], 12).partitions[0].records:
-            raise Failed("a Fetch got no records")
-        tries.append((shared.allocations, shared.openssl_allocations))
+        nodes = count_anew(rig).values()
+        assert api.fetch(conn, [("fetched", 0, 0)], 12).partitions[0].records
+        tries.append((sum(each.allocations for each in nodes),
+                      sum(each.openssl_allocations for each in nodes)))
     own, of_openssl = map(min, zip(*tries))
     yield Count("allocations of a Fetch of 960 KiB", own, 50, "without those of OpenSSL")
     if rig.tls:
@@ -143,33 +168,22 @@ def counts(rig: Rig) -> Iterator[Count]:
     rig.apply(MODEL)
     yield from syncs_in_a_row(rig)
     yield from allocations(rig)
-    yield system_calls(rig)
     yield from node_wide_locks(rig)
+    yield system_calls(rig)  # last, because strace stays and slows the nodes
 
 
-def main() -> int:
-    parser = argparse.ArgumentParser(prog="counts", description=__doc__)
-    parser.add_argument("program", type=Path, help="a build of millrace")
-    program, status = parser.parse_args().program.resolve(), 0
-    if reason := lack() if shutil.which("strace") else "strace is not installed":
-        print(f"skipped: {reason}", file=sys.stderr)
-        return 77
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the nodes' files are removed
-    with tempfile.TemporaryDirectory() as folder:
-        library = build_library(Path(folder))
-        keep_to_one_core()
-        try:
-            for name, has_tls in ("plain", False), ("TLS", True):
-                with running(program, library, SETTINGS, has_tls) as rig:
-                    for c in counts(rig):
-                        status |= c.count > c.bound
-                        print(f"{'TOO MANY' if c.count > c.bound else 'figure'}: {name}: {c.what}: "
-                              f"{c.count:g}; at most {c.bound} ({c.parts})", flush=True)
-        except Untraceable as refusal:
-            print(f"skipped: {refusal}", file=sys.stderr)
-            return status or 77
+def main(library: str, kind: str, program: str) -> int:
+    if not shutil.which("strace"):
+        print("skipped: strace is not installed", file=sys.stderr)
+        return SKIPPED
+    rig, status = Rig(Path(program).resolve(), SETTINGS, kind == "TLS"), 0
+    rig.variables["LD_PRELOAD"] = f"{library}:{os.environ['LD_PRELOAD']}"
+    rig.start_all()
+    for c in counts(rig):
+        status |= c.count > c.bound
+        print(f"{'TOO MANY' if c.count > c.bound else 'figure'}: {kind}: {c.what}: "
+              f"{c.count:g}; at most {c.bound} ({c.parts})", flush=True)
     return status
 
 
-if __name__ == "__main__":
-    sys.exit(main())
+sys.exit(main(*sys.argv[1:]))

@@ -6,24 +6,21 @@ machine lacks something. A missed aim is no failure. stepping/README.md explains
 """
 import argparse
 import fnmatch
+import json
 import math
 import os
-import re
-import shutil
-import signal
+import subprocess
 import sys
-import tempfile
 import time
 from pathlib import Path
 
-from cases import CASES, Aim, Case, Figures, Run
-from clock import Failed, keep_to_one_core
-from models import MODELS
-from rig import HERE, MEMORY, build_library, running
+from cases import CASES, Aim, Figures
+from hardware import HARDWARE
 
+HERE = Path(__file__).resolve().parent
 COLUMNS = {"case": 29, "build": 5, "p50 ms": 7, "p99 ms": 7, "MB/s": 5, "read": 5, "syncs/s": 7,
            "written": 7, "aim": 32, "real s": 6}
-FREE_BYTES_MIN = 64 << 20
+SKIPPED = 77
 
 
 def setting(text: str) -> tuple[str, str]:
@@ -42,7 +39,7 @@ def positive(text: str) -> float:
 def arguments() -> argparse.Namespace:
     lists = ["cases:", *(f"  {name:18} {case.model}: {case.what}" for name, case in CASES.items()),
              "", "models (R is a round trip between nodes, S a sync):",
-             *(f"  {name:18} {model}" for name, model in MODELS.items())]
+             *(f"  {name:18} {model}" for name, model in HARDWARE.items())]
     parser = argparse.ArgumentParser(prog="stepped", description=__doc__, epilog="\n".join(lists),
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
@@ -51,12 +48,13 @@ def arguments() -> argparse.Namespace:
     add("--only", default="*", metavar="CASES", help="names or patterns, such as 'stall,sites-*'")
     add("--set", type=setting, action="append", default=[], metavar="KEY=VALUE",
         help="a setting of all nodes; may be repeated")
-    add("--model", choices=MODELS, metavar="NAME", help="use this model, and judge no aim")
+    add("--model", choices=HARDWARE, metavar="NAME", help="use this model, and judge no aim")
     add("--consumers", type=int, default=0, metavar="N", help="each reads all of the load")
     add("--tls", action="store_true", help="for clients and between nodes")
     add("--seconds", type=positive, metavar="S", help="measure for so many modelled seconds")
     add("--drains", action="store_true",
         help="use a journal of 16 MiB, so that it is drained during a short run")
+    add("--seed", type=int, default=1, help="decides the order of threads that wake together")
     add("--logs", action="store_true", help="print the nodes' logs after each case")
     args = parser.parse_args()
     if args.consumers < 0:
@@ -75,14 +73,6 @@ def arguments() -> argparse.Namespace:
     return args
 
 
-def lack() -> str | None:
-    if not shutil.which("cc"):
-        return "there is no C compiler (cc)"
-    if not os.access(MEMORY, os.W_OK) or shutil.disk_usage(MEMORY).free < FREE_BYTES_MIN:
-        return f"{MEMORY} has no room for the nodes' files"
-    return None
-
-
 def carries(figures: Figures) -> bool:
     return (figures.mb_s or 0) >= 0.9 * (figures.usual_mb_s or 0)
 
@@ -91,7 +81,7 @@ def verdict(aim: Aim, figures: Figures) -> str:
     if aim.figure == "MB/s":
         text, is_met = f"MB/s ≥ {aim.bound}", figures.mb_s >= aim.bound
     elif aim.figure == "p50":
-        text, is_met = f"p50 ≤ {aim.bound}", figures.p50 <= aim.bound
+        text, is_met = f"p50 ≤ {aim.bound}", round(figures.p50, 1) <= aim.bound
     else:
         times = figures.p50 / figures.usual_p50
         text = f"{times:.2f} times {figures.usual_p50:.1f} ≤ {aim.bound}"
@@ -106,19 +96,15 @@ def print_row(*cells: object) -> None:
                           for cell, (name, width) in zip(cells, COLUMNS.items())), "|", flush=True)
 
 
-def measure(case: Case, binary: Path, library: Path, settings: dict[str, str],
-            args: argparse.Namespace) -> Figures:
-    with running(binary, library, settings, args.tls) as rig:
-        for key in sorted(set(re.findall(r"unknown configuration key.* key=(\S+)", rig.logs()))):
-            print(f"warning: {binary} ignores the unknown setting {key}", file=sys.stderr)
-        model = MODELS[args.model or case.model]
-        figures = case.measure(Run(rig, model, args.consumers, args.seconds))
-        if args.logs:
-            print(rig.logs(), file=sys.stderr)
-        return figures
+def measure(case: str, binary: Path, settings: dict[str, str], args: argparse.Namespace) -> Figures:
+    given = {"case": case, "binary": str(binary), "settings": settings, "model": args.model,
+             "consumers": args.consumers, "tls": args.tls, "seconds": args.seconds,
+             "logs": args.logs}
+    return Figures(**json.loads(subprocess.check_output(
+        [HERE.parents[1] / "world" / "enter", str(args.seed), HERE / "row.py", json.dumps(given)])))
 
 
-def report(name: str, build: int, library: Path, args: argparse.Namespace) -> None:
+def report(name: str, build: int, args: argparse.Namespace) -> None:
     case, binary, best_p50 = CASES[name], args.binary[build - 1], math.inf
     always = binary.parent / "tests" / "bench" / "millrace_always"
     rows = [(name, binary, args.set, None if args.model else case.aim)]
@@ -128,7 +114,7 @@ def report(name: str, build: int, library: Path, args: argparse.Namespace) -> No
         rows.insert(0, (f"{name}, never", binary, args.set | {"log.journal.bytes": "0"}, None))
     for label, program, settings, aim in rows:
         began_s = time.monotonic()
-        f = measure(case, program, library, settings, args)
+        f = measure(name, program, settings, args)
         f.usual_p50, f.usual_mb_s = f.usual_p50 or best_p50, case.compared_mb_s
         best_p50 = min(best_p50, f.p50 if carries(f) else math.inf)
         numbers = ((f.p50, 1), (f.p99, 1), (f.mb_s, 1), (f.read_mb_s, 1), (f.syncs, 0),
@@ -139,26 +125,21 @@ def report(name: str, build: int, library: Path, args: argparse.Namespace) -> No
 
 def main() -> int:
     args, status = arguments(), 0
-    if reason := lack():
-        print(f"skipped: {reason}", file=sys.stderr)
-        return 77
-    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))  # so that the nodes' files are removed
     print("These figures are modelled: real nodes on a stepped clock, without real disks or links.")
     for build, binary in enumerate(args.binary, 1):
         print(f"Build {build} is {binary}.")
     print()
     print_row(*COLUMNS)
     print_row(*("-" * width for width in COLUMNS.values()))
-    with tempfile.TemporaryDirectory() as folder:
-        library = build_library(Path(folder))
-        keep_to_one_core()
-        for name in args.only:
-            for build in range(1, len(args.binary) + 1):
-                try:
-                    report(name, build, library, args)
-                except Failed as failure:
-                    print(f"{name}, build {build}: {failure}", file=sys.stderr)
-                    status = 1
+    for name in args.only:
+        for build in range(1, len(args.binary) + 1):
+            try:
+                report(name, build, args)
+            except subprocess.CalledProcessError as failure:
+                if failure.returncode == SKIPPED:
+                    return SKIPPED
+                print(f"{name}, build {build}: it has no figures", file=sys.stderr)
+                status = 1
     return status
 
 

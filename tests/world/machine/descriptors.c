@@ -2,6 +2,7 @@
 #include "tests/world/machine/descriptors.h"
 
 #include <dirent.h>
+#include <fcntl.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -72,13 +73,27 @@ ssize_t __read_chk(int fd, void *out, size_t size, size_t room)
     return read(fd, out, size);
 }
 
+int fcntl64(int fd, int command, ...)
+{
+    va_list list;
+    va_start(list, command);
+    int result = REAL(fcntl64)(fd, command, va_arg(list, long));
+    va_end(list);
+    struct socket s = descriptor_of(fd)->socket;
+    if ((command == F_DUPFD || command == F_DUPFD_CLOEXEC) && result >= 0 && s.connection != NULL) {
+        *descriptor_of(result) = (struct descriptor){.socket = s};
+        tcp_end(s)->copies++;
+    }
+    return result;
+}
+
 static void forget(int fd)
 {
     struct descriptor *d = descriptor_of(fd);
     if (own_thread == NULL)
         return;
     waits_forget(fd);
-    if (d->socket.connection != NULL)
+    if (d->socket.connection != NULL && tcp_end(d->socket)->copies-- == 0)
         tcp_close(d->socket);
     *d = (struct descriptor){0};
 }

@@ -65,6 +65,7 @@ struct end {
     bool drops_at_close, keeps_alive, has_probe_timer, is_held;
     int error;
     int unaccepted; /* of a listener */
+    int copies;     /* descriptors that it has beside the first */
     int64_t written, sent, arrived, acknowledged, read, ring_base;
     int64_t last_arrival_ns, stalled_since_ns, backoff_ns, user_timeout_ns, probe_ns;
     uint32_t round; /* rises with each loss, which voids the packets that are on their way */
