@@ -382,6 +382,7 @@ static void link_begin(struct node *n)
                                .wiring = n->wiring,
                                .controller = n->controller,
                                .peers = n->peers,
+                               .throttle = n->replica_throttle,
                                .disconnect = on_roles_lost,
                                .arg = n,
                                .thread = net_control_thread(&n->net),

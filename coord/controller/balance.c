@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "coord/controller/laggards.h"
 #include "coord/image/cordon.h"
 #include "coord/image/demotion.h"
 #include "coord/image/image_internal.h"
@@ -145,7 +146,7 @@ static void count_partition(struct balance *b, int32_t t, int32_t index)
         l->waited = l->waited || (has && !stuck && !l->active);
         b->out->left_out = b->out->left_out || (has && stuck && !l->active && !l->drained);
         if (dead && ids_contain(p->adding, p->adding_count, l->node_id))
-            l->takes = false;
+            l->takes = l->can_take = false;
     }
 }
 
@@ -170,7 +171,9 @@ void balance_init(struct balance *b, const struct image *img, const struct balan
                          .active = active,
                          .drained = drained,
                          .cordoned = cordoned,
-                         .takes = active && !cordoned};
+                         .takes = active && !cordoned,
+                         .can_take =
+                             active && !cordon_is_whole(img, id) && !broker_is_stuck(img, id)};
         vec_push(&b->loads, l);
     }
     for (int32_t t = 0; t < img->topics_count; t++) {
@@ -196,8 +199,9 @@ bool balance_at_rest(struct balance *b, const struct image_topic *topic, int32_t
         b->out->left_out = true;
         return false;
     }
-    b->waiting = b->waiting || p->isr_count < p->replicas_count;
-    return p->adding_count == 0 && p->removing_count == 0 && p->isr_count == p->replicas_count &&
+    bool behind = laggards_is_behind(b->img, topic, index);
+    b->waiting = b->waiting || behind;
+    return p->adding_count == 0 && p->removing_count == 0 && !behind &&
            move_of(b, topic->name, index) == NULL;
 }
 

@@ -12,6 +12,7 @@
 #define SLOW_LASTS_MS 3000
 #define REPEAT_MS     1000        /* a command may get lost */
 #define MEASURED_MAX  (1LL << 40) /* bounds reported times, so that no product overflows */
+#define RECOVERED     SLICE("it has recovered, but waits to lead again, as it failed before")
 
 /* An index that should follow another one. */
 struct progress {
@@ -32,6 +33,7 @@ struct watched {
     int64_t inactive_ms; /* the last time at which it was fenced or silent */
     int64_t judged_ms;
     int64_t slow_ms;             /* it rises while the broker is slow, and falls otherwise */
+    bool on_trial;               /* it is slow, but not for long enough */
     int64_t sick_ms;             /* the last time at which its demotion was justified */
     uint64_t folders;            /* of the last verdict */
     int64_t demote_ms, fence_ms; /* such a command is not proposed before */
@@ -135,6 +137,7 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
         w->relieved_index = img->index;
     return (struct health_advice){.measure = d->suspect,
                                   .folders = w->folders == HEALTH_ALL_FOLDERS ? 0 : w->folders,
+                                  .pauses = w->on_trial,
                                   .no_lease = w->relieved_index > 0 &&
                                               report->roles_index < w->relieved_index};
 }
@@ -152,7 +155,8 @@ static bool covers(const struct image_demotion *now, const struct image_demotion
     if (next->kind == DEMOTION_NONE)
         return true;
     bool still_follows = now->kind == DEMOTION_UNREACHED && next->kind == DEMOTION_SLOW;
-    if (next->kind > now->kind || still_follows)
+    if (next->kind > now->kind || next->fails_over > now->fails_over || still_follows ||
+        slice_equal(now->cause, RECOVERED))
         return false;
     return slice_is_null(now->partitions) ||
            (!slice_is_null(next->partitions) && slice_equal(now->partitions, next->partitions));
@@ -163,12 +167,14 @@ static void slowness_weigh(struct watched *w, struct health_verdict *v, int64_t 
 {
     int64_t passed_ms = now_ms - w->judged_ms;
     w->judged_ms = now_ms;
+    w->on_trial = false;
     if (v->kind != DEMOTION_SLOW) {
         w->slow_ms = MAX(w->slow_ms - 2 * passed_ms, (int64_t)0);
         return;
     }
     w->slow_ms = MIN(w->slow_ms + passed_ms, (int64_t)SLOW_LASTS_MS);
-    if (w->slow_ms < (w->seen.demoted == DEMOTION_SLOW ? SLOW_LASTS_MS / 2 : SLOW_LASTS_MS))
+    w->on_trial = w->slow_ms < SLOW_LASTS_MS / (w->seen.demoted == DEMOTION_SLOW ? 2 : 1);
+    if (w->on_trial)
         v->kind = DEMOTION_NONE;
 }
 
@@ -182,7 +188,8 @@ static bool demotion_next(struct watched *w, const struct image_demotion *now,
                                     .count = now->count,
                                     .cause = v->kind != DEMOTION_NONE ? slice_from_text(v->cause)
                                                                       : SLICE_NULL,
-                                    .partitions = some ? w->partitions : SLICE_NULL};
+                                    .partitions = some ? w->partitions : SLICE_NULL,
+                                    .fails_over = v->fails_over};
     if (some && w->listed != v->folders)
         return false;
     if (now->kind == DEMOTION_NONE) {
@@ -193,7 +200,15 @@ static bool demotion_next(struct watched *w, const struct image_demotion *now,
         return true;
     if (covers(next, now))
         w->sick_ms = now_ms;
-    return now_ms - w->sick_ms >= wait_ms(now->count);
+    if (now_ms - w->sick_ms < DEMOTION_WAIT_MS)
+        return false;
+    if (next->kind != DEMOTION_NONE || now_ms - w->sick_ms >= wait_ms(now->count))
+        return true;
+    *next = (struct image_demotion){.kind = now->kind == DEMOTION_STUCK ? DEMOTION_SLOW : now->kind,
+                                    .count = now->count,
+                                    .cause = RECOVERED,
+                                    .partitions = now->partitions};
+    return !slice_equal(now->cause, RECOVERED);
 }
 
 /* Returns whether the broker's demotion ends. */
@@ -206,22 +221,24 @@ static bool verdict_follow(struct watched *w, const struct image_broker *b,
     bool changes = demotion_next(w, &b->demotion, v, now_ms, &c.demotion) && now_ms >= w->demote_ms;
     if (changes) {
         w->demote_ms = now_ms + REPEAT_MS;
-        w->sick_ms = now_ms;
         command_encode_demote_broker(controller_effects_add(fx), &c);
     }
-    if (changes && v->kind != DEMOTION_NONE)
+    bool ends = changes && c.demotion.kind == DEMOTION_NONE;
+    if (changes && v->kind != DEMOTION_NONE) {
+        w->sick_ms = now_ms;
         LOG_WARN("demoting a broker", "node_id=%d kind=%s cause=\"%s\" returns_after_ms=%lld",
                  b->node_id, demotion_name(v->kind), v->cause,
                  (long long)wait_ms(c.demotion.count));
-    else if (changes)
+    } else if (ends) {
         LOG_INFO("a demoted broker is well again", "node_id=%d", b->node_id);
+    }
     if (v->stale && !b->fenced && now_ms >= w->fence_ms) {
         w->fence_ms = now_ms + REPEAT_MS;
         LOG_WARN("fencing a broker", "node_id=%d reason=stale_metadata cause=\"%s\"", b->node_id,
                  v->cause);
         command_encode_fence_broker(controller_effects_add(fx), &c.broker);
     }
-    return changes && v->kind == DEMOTION_NONE;
+    return ends;
 }
 
 static void replaced_drop(struct demotions *d, const struct image *img)
@@ -254,6 +271,7 @@ bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms
     FOR_EACH (seen, heard.items, heard.count) {
         const struct image_broker *b = image_find_broker(img, seen->node_id);
         struct health_verdict verdict = health_judge(&view, seen);
+        verdict.fails_over &= level_of(img) >= LEVEL_MILD_DEMOTIONS;
         d->suspect |= verdict.suspect;
         struct watched *w = watched_get(d, b, now_ms);
         slowness_weigh(w, &verdict, now_ms);

@@ -1,9 +1,12 @@
 /*
  * Turns the verdicts of health.h into commands. Pure.
  *
- * A demotion begins at once, or for slowness after it has lasted. It ends when the broker has been
- * well for a wait that doubles with each demotion in a row. The metadata has their number, so a new
- * controller waits as long.
+ * A demotion begins at once. Slowness has to last first. Meanwhile the broker pauses the copying of
+ * replicas, which may be the cause.
+ *
+ * A demotion ends when the broker has been well for a wait that doubles with each demotion in a
+ * row. The metadata has their number, so a new controller waits as long. After the shortest wait it
+ * counts as recovered: it still gives way as a leader, but no partition has to do without it.
  */
 #pragma once
 
@@ -31,6 +34,7 @@ struct health_report {
 struct health_advice {
     bool measure;     /* probe the folders, and ping often */
     uint64_t folders; /* list their partitions, and put no new replicas there */
+    bool pauses;      /* the copying of replicas that no write waits for */
     bool no_lease;    /* see broker_is_relieved() */
 };
 

@@ -76,7 +76,7 @@ static void leaving_find(const struct image *img, struct drain *d)
 }
 
 /* Chooses the broker that gets a replica in place of a drained one. Brokers on a rack without a
- * replica come first, then those with the fewest replicas. */
+ * replica come first, then those that are not demoted, then those with the fewest replicas. */
 static struct load *drain_target(struct drain *d, int32_t t, int32_t id,
                                  const struct balance_move *m)
 {
@@ -86,11 +86,13 @@ static struct load *drain_target(struct drain *d, int32_t t, int32_t id,
     struct load *best = NULL;
     from = from != NULL ? from : &unknown;
     FOR_EACH (l, b->loads.items, b->loads.count) {
-        if (!l->takes || ids_contain(p->replicas, p->replicas_count, l->node_id) ||
+        if (!(d->unasked ? l->takes : l->can_take) ||
+            ids_contain(p->replicas, p->replicas_count, l->node_id) ||
             ids_contain(m->replicas, m->replicas_count, l->node_id) ||
             (d->unasked && !balance_has_room(b, t, m->partition, l)))
             continue;
-        bool better = best == NULL || l->replicas < best->replicas;
+        bool better =
+            best == NULL || (l->takes != best->takes ? l->takes : l->replicas < best->replicas);
         if (best != NULL &&
             balance_rack_allows(b, p, from, l) != balance_rack_allows(b, p, from, best))
             better = balance_rack_allows(b, p, from, l);

@@ -187,14 +187,17 @@ static bool target_is_blamed(const struct health_view *v, const struct health_br
     return !both_ways || to->node_id > from->node_id;
 }
 
-static void links_judge(const struct health_view *v, const struct health_broker *b,
+/* Returns whether a peer gets no answer from it. */
+static bool links_judge(const struct health_view *v, const struct health_broker *b,
                         struct health_verdict *out)
 {
     int lossy = 0, elsewhere = 0;
+    bool unreached = false;
     FOR_EACH (peer, v->brokers, v->count) {
         struct health_link outward = link_of(b, peer), inward = link_of(peer, b);
         out->suspect |=
             outward.silent_ms >= SUSPECT_MS || (v->judges_slowness && outward.losses > 0);
+        unreached |= inward.silent_ms >= SUSPECT_MS;
         lossy += outward.losses + inward.losses >= HEALTH_LOSSES;
         bool other = false;
         FOR_EACH (link, peer->links, peer->links_count)
@@ -209,10 +212,11 @@ static void links_judge(const struct health_view *v, const struct health_broker 
     }
     int peers = v->count - 1;
     if (!v->judges_slowness || lossy < 2 || 2 * lossy <= peers || 2 * elsewhere >= peers)
-        return;
+        return unreached;
     if (out->kind == DEMOTION_UNREACHED) /* it would go on following, and set the pace */
         out->kind = DEMOTION_NONE;
     find(out, DEMOTION_SLOW, HEALTH_ALL_FOLDERS, "its links to other brokers lose packets");
+    return unreached;
 }
 
 struct health_verdict health_judge(const struct health_view *v, const struct health_broker *b)
@@ -220,8 +224,10 @@ struct health_verdict health_judge(const struct health_view *v, const struct hea
     struct health_verdict out = {0};
     if (v->count < 2) /* nobody could take over */
         return out;
-    metadata_judge(v, b, folders_judge(v, b, &out), &out);
-    links_judge(v, b, &out);
+    bool hangs = folders_judge(v, b, &out);
+    metadata_judge(v, b, hangs, &out);
+    bool unreached = links_judge(v, b, &out);
+    out.fails_over = out.kind > DEMOTION_SLOW && (hangs || out.stale || unreached);
     out.suspect |= out.kind != DEMOTION_NONE || b->demoted != DEMOTION_NONE;
     return out;
 }

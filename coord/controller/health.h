@@ -61,6 +61,7 @@ struct health_verdict {
     enum demotion_kind kind;
     uint64_t folders; /* health_folder_bit() of those that are meant, or HEALTH_ALL_FOLDERS */
     bool stale;       /* it cannot learn that it has lost its roles, so it must be fenced */
+    bool fails_over;  /* followers may get nothing from it, so it cannot hand over */
     bool suspect;     /* all brokers shall measure often */
     char cause[DEMOTION_CAUSE_SIZE];
 };

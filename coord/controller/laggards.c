@@ -3,7 +3,9 @@
 
 #include <stdlib.h>
 
+#include "coord/image/demotion.h"
 #include "coord/image/image_internal.h"
+#include "coord/image/level.h"
 #include "proto/base/order.h"
 
 void laggards_deinit(struct laggards *l)
@@ -51,9 +53,12 @@ static void compare(struct laggard *now, const struct laggard *before)
     now->since_ms = before->since_ms;
 }
 
-static bool is_behind(const struct image_partition *p)
+bool laggards_is_behind(const struct image *img, const struct image_topic *topic, int32_t index)
 {
-    return p->leader < 0 || p->isr_count < p->replicas_count;
+    const struct image_partition *p = &topic->partitions[index];
+    int reserve = __builtin_popcount(partition_in_reserve(img, topic, index));
+    return p->leader < 0 || p->isr_count + reserve < p->replicas_count ||
+           (reserve > 0 && level_of(img) < LEVEL_MILD_DEMOTIONS);
 }
 
 void laggards_look(struct laggards *l, const struct image *img, const struct balance_sizes *sizes,
@@ -63,7 +68,7 @@ void laggards_look(struct laggards *l, const struct image *img, const struct bal
     FOR_EACH (topic, img->topics, img->topics_count) {
         for (int32_t i = 0; i < (*topic)->partitions_count; i++) {
             const struct image_partition *p = &(*topic)->partitions[i];
-            if (!is_behind(p))
+            if (!laggards_is_behind(img, *topic, i))
                 continue;
             struct laggard now = {.topic_id = (*topic)->id,
                                   .partition = i,

@@ -31,6 +31,8 @@ struct laggards {
     struct partition_set stuck; /* each with the epoch STUCK_COPIES or STUCK_DEAD (balance.h) */
 };
 
+/* Whether a replica is not in sync, other than a slow one that a move would let into the ISR. */
+bool laggards_is_behind(const struct image *img, const struct image_topic *topic, int32_t index);
 void laggards_deinit(struct laggards *l);
 /* Call it whenever there are new sizes. A partition is stuck after patience_ms without progress. */
 void laggards_look(struct laggards *l, const struct image *img, const struct balance_sizes *sizes,

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "coord/image/demotion.h"
 #include "coord/image/image_shares.h"
 #include "proto/base/logging.h"
 
@@ -41,24 +42,35 @@ static void end(const struct image *img, const struct image_topic *t, int32_t in
              p->leader, p->successor);
 }
 
-static bool is_overdue(const struct image *img, struct uuid topic_id, int64_t waited_ms)
+static bool is_overdue(const struct image *img, const struct image_topic *t, int32_t index,
+                       int64_t waited_ms)
 {
+    if (demotion_hands_over(img, t, index))
+        return waited_ms >= OVERDUE_DEMOTED_MS;
     int count;
     const struct image_share *rows = image_shares(img, &count);
     if (waited_ms < OVERDUE_MS)
         return false;
     FOR_EACH (row, rows, count)
-        if (uuid_equal(row->topic_id, topic_id))
+        if (uuid_equal(row->topic_id, t->id))
             return waited_ms >= OVERDUE_MS + HANDOVER_MEMBERS_MS_MAX + HANDOVER_STORE_MS;
     return true;
+}
+
+static int64_t look_ms(const struct image *img)
+{
+    FOR_EACH (b, img->brokers, img->brokers_count)
+        if ((*b)->demotion.kind != DEMOTION_NONE)
+            return OVERDUE_DEMOTED_LOOK_MS;
+    return OVERDUE_LOOK_MS;
 }
 
 void overdue_tick(struct overdue *o, const struct image *img, int64_t now_ms,
                   struct controller_effects *fx)
 {
-    if (now_ms < o->next_ms || (o->index == img->index && o->since.count == 0))
+    if (now_ms < o->looked_ms + look_ms(img) || (o->index == img->index && o->since.count == 0))
         return;
-    struct overdue next = {.next_ms = now_ms + OVERDUE_LOOK_MS, .index = img->index};
+    struct overdue next = {.looked_ms = now_ms, .index = img->index};
     FOR_EACH (t, img->topics, img->topics_count)
         for (int32_t i = 0; i < (*t)->partitions_count; i++) {
             if ((*t)->partitions[i].successor < 0)
@@ -68,7 +80,7 @@ void overdue_tick(struct overdue *o, const struct image *img, int64_t now_ms,
             int64_t *since_ms = mem_alloc(sizeof(*since_ms));
             *since_ms = known_ms != NULL ? *known_ms : now_ms;
             map_put(&next.since, MAP_KEY(key), since_ms);
-            if (is_overdue(img, (*t)->id, now_ms - *since_ms))
+            if (is_overdue(img, *t, i, now_ms - *since_ms))
                 end(img, *t, i, fx);
         }
     overdue_deinit(o);

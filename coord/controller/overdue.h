@@ -7,11 +7,15 @@
 
 #define OVERDUE_MS      (HANDOVER_MAX_MS + 3000)
 #define OVERDUE_LOOK_MS 2000
+/* A slow leader needs a few of its syncs to learn of its successor. But writes wait meanwhile, and
+ * a demotion shall cost them less than 5 s. */
+#define OVERDUE_DEMOTED_MS      3000
+#define OVERDUE_DEMOTED_LOOK_MS 250
 
 /* All zero at first. */
 struct overdue {
     struct map since; /* a partition in one partition epoch -> when it was first seen */
-    int64_t next_ms;
+    int64_t looked_ms;
     int64_t index; /* of the image at the last look */
 };
 

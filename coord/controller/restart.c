@@ -10,6 +10,8 @@
 #include "coord/metadata/voters.h"
 
 #define SHOWN_MAX 20 /* most lines of one kind */
+/* A slow replica is always a few of its syncs behind. Writes wait about so long when it joins. */
+#define BEHIND_MS_MAX 5000
 
 struct restart {
     const struct image *img;
@@ -17,7 +19,28 @@ struct restart {
     int32_t node_id;
     struct buffer *out;
     int in_the_way, pausing;
+    int64_t lacked_bytes; /* by slow replicas that are needed, and have not caught up */
 };
+
+/* Counts the slow replicas that have caught up. They join the ISR as soon as the node has left it.
+ * What the others lack is added to *lacked_bytes. */
+static int reserve_count(const struct restart *r, const struct image_topic *topic, int32_t index,
+                         int64_t *lacked_bytes)
+{
+    const struct image_partition *p = &topic->partitions[index];
+    uint32_t reserve = partition_in_reserve(r->img, topic, index);
+    int ready = 0;
+    for (int i = 0; i < p->replicas_count; i++) {
+        const struct reach_backlog *b =
+            reserve >> i & 1 ? reach_find_backlog(r->reach, topic->id, index, p->replicas[i])
+                             : NULL;
+        if (b != NULL && b->behind_ms <= BEHIND_MS_MAX)
+            ready++;
+        else if (b != NULL)
+            *lacked_bytes += b->bytes;
+    }
+    return ready;
+}
 
 static void partition_check(struct restart *r, const struct image_topic *topic, int32_t index,
                             int min_isr)
@@ -28,7 +51,9 @@ static void partition_check(struct restart *r, const struct image_topic *topic, 
     int others = 0, spare = p->replicas_count - 1;
     FOR_EACH (id, p->isr, p->isr_count)
         others += *id != r->node_id && demotion_of(r->img, topic->id, index, *id) != DEMOTION_STUCK;
-    if (others < MIN(min_isr, spare)) {
+    int64_t lacked_bytes = 0;
+    if (others + reserve_count(r, topic, index, &lacked_bytes) < MIN(min_isr, spare)) {
+        r->lacked_bytes += lacked_bytes;
         if (r->in_the_way++ < SHOWN_MAX)
             buffer_printf(r->out,
                           "wait      " SLICE_FMT "-%d: %d other replica%s in sync, %d needed\n",
@@ -47,6 +72,15 @@ static void more_say(const struct restart *r, int count, const char *what)
         buffer_printf(r->out, "          and %d more that %s\n", count - SHOWN_MAX, what);
 }
 
+/* Keeps two digits, because `restart-check --wait` prints each text that differs. */
+static int64_t roughly(int64_t n)
+{
+    int64_t unit = 1;
+    while (n / unit >= 100)
+        unit *= 10;
+    return n / unit * unit;
+}
+
 static void topics_check(struct restart *r)
 {
     FOR_EACH (topic, r->img->topics, r->img->topics_count) {
@@ -55,6 +89,9 @@ static void topics_check(struct restart *r)
             partition_check(r, *topic, i, min_isr);
     }
     more_say(r, r->in_the_way, "need this broker");
+    if (r->lacked_bytes > 0)
+        buffer_printf(r->out, "wait      slow replicas have to copy about %lld bytes first\n",
+                      (long long)roughly(r->lacked_bytes));
     more_say(r, r->pausing, "pause");
 }
 
@@ -86,20 +123,13 @@ static bool links_check(const struct restart *r)
     return broken == 0;
 }
 
-/* The disk with its metadata may be the one that hangs. */
-static bool is_stuck(const struct image *img, int32_t node_id)
-{
-    const struct image_broker *b = image_find_broker(img, node_id);
-    return b != NULL && b->demotion.kind == DEMOTION_STUCK;
-}
-
 /* A standby that will get a vote if one is free, or NULL. */
 static const struct quorum_member *next_voter(const struct restart *r,
                                               const struct quorum_member *members, int count)
 {
     FOR_EACH (m, members, count)
         if (!m->voter && remains(r, m->node_id) && !drain_is_wanted(r->img, m->node_id) &&
-            !broker_is_demoted(r->img, m->node_id))
+            !broker_is_stuck(r->img, m->node_id))
             return m;
     return NULL;
 }
@@ -113,7 +143,8 @@ static bool quorum_check(struct restart *r, const struct quorum_member *members,
     FOR_EACH (m, members, count) {
         voters += m->voter;
         votes = votes || (m->voter && m->node_id == r->node_id);
-        others += m->voter && remains(r, m->node_id) && !is_stuck(r->img, m->node_id);
+        /* The disk with its metadata may be the one that hangs. */
+        others += m->voter && remains(r, m->node_id) && !broker_is_stuck(r->img, m->node_id);
     }
     const struct quorum_member *next = next_voter(r, members, count);
     if (votes && voters < MIN(voters_wanted(r->img), 3) && next != NULL) {

@@ -85,7 +85,7 @@ static void load_brokers(struct database *s, struct metadata *m, struct arena *a
 {
     sqlite3_stmt *st = database_prepare(
         s->db, "SELECT node_id, incarnation, epoch, fenced, shutting_down, rack, level, starting, "
-               "demotion, demotions, demotion_cause, demoted_partitions "
+               "demotion, demotions, demotion_cause, demoted_partitions, fails_over "
                "FROM brokers ORDER BY node_id");
     while (database_step(s->db, st)) {
         struct image_broker b = {.node_id = sqlite3_column_int(st, 0),
@@ -99,7 +99,8 @@ static void load_brokers(struct database *s, struct metadata *m, struct arena *a
         b.demotion = (struct image_demotion){.kind = (int8_t)sqlite3_column_int(st, 8),
                                              .count = sqlite3_column_int(st, 9),
                                              .cause = copy_column(st, 10, arena),
-                                             .partitions = copy_column(st, 11, arena)};
+                                             .partitions = copy_column(st, 11, arena),
+                                             .fails_over = sqlite3_column_int(st, 12)};
         load_endpoints(s, &b, arena);
         metadata_load_broker(m, &b);
     }

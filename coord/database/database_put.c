@@ -19,7 +19,8 @@ static void put_broker(struct database *s, const struct image *img, int32_t node
     DATABASE_PUT(s, brokers, DB_INT(node_id), DB_UUID(b->incarnation), DB_INT(b->epoch),
                  DB_INT(b->fenced), DB_INT(b->shutting_down), DB_TEXT(b->rack), DB_INT(b->level),
                  DB_INT(b->starting), DB_INT(b->demotion.kind), DB_INT(b->demotion.count),
-                 DB_TEXT(b->demotion.cause), DB_BLOB(b->demotion.partitions));
+                 DB_TEXT(b->demotion.cause), DB_BLOB(b->demotion.partitions),
+                 DB_INT(b->demotion.fails_over));
     FOR_EACH (e, b->endpoints, b->endpoints_count)
         DATABASE_PUT(s, endpoints, DB_INT(node_id), DB_INT(e - b->endpoints), DB_TEXT(e->listener),
                      DB_TEXT(e->host), DB_INT(e->port), DB_INT(e->security_protocol));

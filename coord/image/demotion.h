@@ -4,9 +4,13 @@
  * demotion.
  *
  *   kind        leads and coordinates        stays in an ISR
- *   SLOW        if no better replica can     that needs it for min.insync.replicas, or for two
+ *   SLOW        if no better replica can     that needs it: for min.insync.replicas, for a second
+ *                                            copy, or to end a move
  *   UNREACHED   likewise                     always
  *   STUCK       likewise                     that needs it for min.insync.replicas
+ *
+ * Its leaders hand over (../metadata/metadata_handover.c), so no record is lost. With `fails_over`
+ * they cannot, because followers get nothing from them. Then they are replaced at once.
  */
 #pragma once
 
@@ -28,6 +32,7 @@ enum demotion_kind {
 const char *demotion_name(enum demotion_kind kind);
 /* Whether all replicas of this broker are demoted, or some. */
 bool broker_is_demoted(const struct image *img, int32_t node_id);
+bool broker_is_stuck(const struct image *img, int32_t node_id);
 /* Whether it is demoted, and has given up all coordinator slots. It gets no lease until it knows
  * that. So the new coordinators need not reach it (broker/core/coordinators/takeover.h). */
 static inline bool broker_is_relieved(const struct image *img, int32_t node_id)
@@ -39,12 +44,25 @@ static inline bool broker_is_relieved(const struct image *img, int32_t node_id)
 }
 enum demotion_kind demotion_of(const struct image *img, struct uuid topic_id, int32_t index,
                                int32_t node_id);
+/* Replicas with a lower rank are better leaders. A replica that is not demoted has 0. */
+int demotion_rank(const struct image *img, struct uuid topic_id, int32_t index, int32_t node_id);
+bool demotion_fails_over(const struct image *img, struct uuid topic_id, int32_t index,
+                         int32_t node_id);
+/* Whether the leader is handing over to a better replica. */
+bool demotion_hands_over(const struct image *img, const struct image_topic *topic, int32_t index);
 /* Whether a replica has to stay out of an ISR that has `others` members without it. */
 bool demotion_excludes(enum demotion_kind replica, enum demotion_kind leader, int others,
                        int min_isr);
+/* The exception: with this ISR, the partition's move waits only for slow replicas, and this is one
+ * of them. */
+bool demotion_move_needs(const struct image *img, struct uuid topic_id, int32_t index,
+                         const int32_t *isr, int isr_count, int32_t node_id);
 /* The replicas that may not join the ISR now, with one bit for each position: they are down,
  * stopping, offline or demoted. */
 uint32_t partition_absent(const struct image *img, const struct image_topic *topic, int32_t index);
+/* Those of them that are only slow. They follow the leader, and join when they are needed. */
+uint32_t partition_in_reserve(const struct image *img, const struct image_topic *topic,
+                              int32_t index);
 
 /* These build image_demotion.partitions: add all of them, then sort. */
 void demotion_partitions_add(struct buffer *list, struct uuid topic_id, int32_t index);

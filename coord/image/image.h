@@ -44,6 +44,7 @@ struct image_demotion {
     int32_t count;           /* demotions in a row; it stays when one ends */
     struct slice cause;      /* for people, such as "the log folder /data is full" */
     struct slice partitions; /* those in the folders that are meant; null: all */
+    int64_t fails_over;      /* 1: its leaders cannot hand over; from LEVEL_MILD_DEMOTIONS on */
 };
 
 struct image_broker {

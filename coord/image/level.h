@@ -36,7 +36,7 @@
 #include "proto/base/check.h"
 
 #define LEVEL_FIRST   1 /* of clusters and brokers that do not name a level */
-#define LEVEL_NOW     5 /* the highest level that this software knows */
+#define LEVEL_NOW     6 /* the highest level that this software knows */
 #define LEVEL_FEATURE "millrace.version"
 
 /* Each constant below is the level from which on its sentence is true. */
@@ -158,6 +158,13 @@
 /* A tier that is switched off keeps its head until the leader gives it up. A topic with objects may
  * follow a mirror, and a leader may replace a lost object. */
 #define LEVEL_TIER_HOLDS 5
+
+/* A demoted leader hands over if it can. If it cannot, an eligible replica may replace it. A move
+ * lets the slow replicas that it waits for into the ISR. */
+#define LEVEL_MILD_DEMOTIONS 6
+
+/* Deleting a share group leaves the queues of deleted topics, which come back with their topic. */
+#define LEVEL_KEPT_QUEUES 6
 
 int level_of(const struct image *img);
 

@@ -668,6 +668,9 @@ static int later_fields(enum command_kind kind, void *command, struct later out[
         out[1] = (struct later){1, &((struct register_broker *)command)->former_epoch};
         out[2] = (struct later){2, &((struct register_broker *)command)->new_disk};
         return 3;
+    case COMMAND_DEMOTE_BROKER:
+        out[0] = (struct later){0, &((struct demote_broker *)command)->demotion.fails_over};
+        return 1;
     case COMMAND_ALTER_PARTITION:
         out[0] = (struct later){0, &((struct alter_partition *)command)->verdict};
         return 1;

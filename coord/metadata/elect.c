@@ -168,12 +168,29 @@ enum demotion_kind election_demotion(const struct election *e, int32_t node_id)
     return demotion_of(e->img, e->topic_id, e->index, node_id);
 }
 
+static int rank(const struct election *e, int32_t node_id)
+{
+    return demotion_rank(e->img, e->topic_id, e->index, node_id);
+}
+
+static bool fails_over(const struct election *e, int32_t node_id)
+{
+    return demotion_fails_over(e->img, e->topic_id, e->index, node_id);
+}
+
+/* Whether the leader stays until it has handed over to this better replica. */
+static bool hands_over_to(const struct election *e, int32_t node_id)
+{
+    return rank(e, node_id) < rank(e, e->leader) && !fails_over(e, e->leader) &&
+           level_of(e->img) >= LEVEL_MILD_DEMOTIONS;
+}
+
 int32_t election_first_able(const struct election *e, const int32_t *among, int count)
 {
     int32_t best = -1;
     FOR_EACH (id, e->p->replicas, e->p->replicas_count)
         if (election_is_able(e, *id) && ids_contain(among, count, *id) &&
-            (best < 0 || election_demotion(e, *id) < election_demotion(e, best)))
+            (best < 0 || rank(e, *id) < rank(e, best)))
             best = *id;
     return best;
 }
@@ -185,7 +202,9 @@ static void drop_demoted(const struct election *e, struct election_ids *isr)
     for (enum demotion_kind kind = DEMOTION_STUCK; kind > leader; kind--)
         for (int i = isr->count; i-- > 0;)
             if (election_demotion(e, isr->items[i]) == kind &&
-                demotion_excludes(kind, leader, isr->count - 1, e->min_isr))
+                demotion_excludes(kind, leader, isr->count - 1, e->min_isr) &&
+                !demotion_move_needs(e->img, e->topic_id, e->index, isr->items, isr->count,
+                                     isr->items[i]))
                 election_remove(isr, isr->items[i]);
 }
 
@@ -266,12 +285,26 @@ static void elect_by_logs(struct election *e)
     prune(e, true);
 }
 
+/* Returns the able member of the ISR that shall lead now, a better eligible replica, or -1. */
+static int32_t leader_choose(struct election *e)
+{
+    int32_t best = election_first_able(e, e->isr.items, e->isr.count);
+    if (election_is_able(e, e->leader) && election_has(&e->isr, e->leader)) {
+        if (hands_over_to(e, best)) {
+            e->successor = best;
+            return e->leader;
+        }
+        if (rank(e, e->leader) == rank(e, best))
+            best = e->leader;
+    }
+    int32_t eligible =
+        fails_over(e, best) ? election_first_able(e, e->elr.items, e->elr.count) : -1;
+    return eligible >= 0 && rank(e, eligible) < rank(e, best) ? eligible : best;
+}
+
 void election_run(struct election *e)
 {
-    int32_t chosen = election_first_able(e, e->isr.items, e->isr.count);
-    if (election_is_able(e, e->leader) && election_has(&e->isr, e->leader) &&
-        election_demotion(e, e->leader) == election_demotion(e, chosen))
-        chosen = e->leader;
+    int32_t chosen = leader_choose(e);
     if (chosen < 0 && !by_order_awaits_leader(e))
         chosen = election_first_able(e, e->elr.items, e->elr.count);
     if (chosen < 0 && leaving_leader(e)) {
@@ -302,11 +335,16 @@ static int32_t last_leader(const struct election *e)
     return e->leader >= 0 ? -1 : e->last_known_leader;
 }
 
-/* A move needs any successor. An election is only for a preferred replica that is well. */
+/* A demoted leader needs a better successor, and a move any. An election is only for a preferred
+ * replica that is well. */
 static int32_t successor_of(const struct election *e)
 {
     int32_t id = e->successor;
-    if (e->leader != e->p->leader || !election_is_able(e, id) || !election_has(&e->isr, id))
+    if (!election_is_able(e, id) || !election_has(&e->isr, id))
+        return -1;
+    if (hands_over_to(e, id))
+        return id;
+    if (e->leader != e->p->leader)
         return -1;
     bool preferred = id == e->p->replicas[0] && election_demotion(e, id) == DEMOTION_NONE;
     return preferred || image_leader_moves_away(e->p) ? id : -1;

@@ -13,7 +13,8 @@
  * first that is able and eligible. If there is none, the replicas report their logs, and
  * ../image/best_log.h chooses.
  *
- * A demoted replica gives way to a better member of the ISR (../image/demotion.h).
+ * A demoted leader gives way to a better member of the ISR (../image/demotion.h). If followers get
+ * nothing from it, its ISR cannot grow again. So it also gives way to a better eligible replica.
  *
  * Below LEVEL_LOGS_COMPARED there are no marks and no reports: see elect_by_order.h.
  */

@@ -62,6 +62,7 @@ static void digest_broker(struct wire_writer *w, const struct image_broker *b)
     wire_put_i32(w, b->demotion.count);
     wire_put_bytes(w, true, true, b->demotion.cause);
     wire_put_bytes(w, true, true, b->demotion.partitions);
+    wire_put_bool(w, b->demotion.fails_over);
     wire_put_count(w, true, true, b->endpoints_count);
     FOR_EACH (endpoint, b->endpoints, b->endpoints_count) {
         wire_put_bytes(w, true, true, endpoint->listener);

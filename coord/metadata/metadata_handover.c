@@ -1,6 +1,7 @@
 /*
- * A planned change of leader first names a successor. The leader then stops appends, and answers
- * with a verdict (replication/partition/partition_handover.h).
+ * A planned change of leader first names a successor, and so does the demotion of a leader that
+ * still answers. The leader then stops appends, and answers with a verdict
+ * (replication/partition/partition_handover.h).
  *
  * Failover does not wait for that: any other change of leader ends the handover, and so does a
  * successor that may not lead any more (elect.c). A move then begins another one if it needs to.
@@ -18,12 +19,16 @@ bool handover_is_possible(const struct election *e)
 enum error_code handover_end(struct apply *a, const struct alter_partition *c)
 {
     struct election e;
-    election_init(&e, a->m->img, image_find_topic_by_id(a->m->img, c->topic_id), c->partition);
+    const struct image_topic *topic = image_find_topic_by_id(a->m->img, c->topic_id);
+    bool demoted = demotion_hands_over(a->m->img, topic, c->partition);
+    election_init(&e, a->m->img, topic, c->partition);
     if (e.successor < 0 || c->verdict < HANDOVER_READY || c->verdict > HANDOVER_OVERDUE)
         return refuse(a->reason, ERR_INVALID_REQUEST, "The verdict fits no handover");
-    if (c->verdict != HANDOVER_STALLED || image_leader_moves_away(e.p))
+    if (c->verdict != HANDOVER_STALLED || image_leader_moves_away(e.p) || demoted)
         election_force(&e, e.successor);
     e.successor = -1;
+    if (demoted) /* now it may leave the ISR */
+        election_run(&e);
     partition_store_changed(a, &e, c->topic_id, c->partition);
     return ERR_NONE;
 }

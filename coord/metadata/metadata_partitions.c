@@ -1,5 +1,6 @@
 /* Partitions: checked again when brokers change, changed by their leaders, and elections on
  * request. */
+#include "coord/image/level.h"
 #include "coord/metadata/elect.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/base/mutant.h"
@@ -40,6 +41,8 @@ static bool settled(const struct image *img, const struct image_partition *p, in
 {
     if (!image_broker_active(img, p->leader) || has_demoted_member(img, p))
         return false;
+    if (p->successor >= 0 && level_of(img) >= LEVEL_MILD_DEMOTIONS)
+        return false; /* the leader's demotion may have ended */
     if (ids_contain(p->elr, p->elr_count, unclean))
         return false;
     for (int i = 0; i < p->isr_count; i++) {

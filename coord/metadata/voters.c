@@ -24,15 +24,15 @@ static bool rack_votes(const struct voters_member *members, int count, struct sl
 }
 
 /* Chooses a standby that is alive and stays in the cluster. One in a rack without a voter is
- * preferred, then one that the file names, then the lowest node id. */
+ * preferred, then one that the file names, then the lowest node id. A demoted one comes last. */
 const struct voters_member *voters_candidate(const struct voters_member *members, int count)
 {
     const struct voters_member *best = NULL;
     int best_rank = 0;
     FOR_EACH (m, members, count) {
-        if (m->voter || m->leaving || m->gone || m->sick || !alive(m))
+        if (m->voter || m->leaving || m->gone || m->stuck || !alive(m))
             continue;
-        int rank = 2 * rack_votes(members, count, m->rack) + !m->named;
+        int rank = 4 * m->sick + 2 * rack_votes(members, count, m->rack) + !m->named;
         if (best == NULL || rank < best_rank || (rank == best_rank && m->node_id < best->node_id)) {
             best = m;
             best_rank = rank;
@@ -65,7 +65,8 @@ static struct voters_change demote(const struct voters_member *members, int coun
     if (!m->leader)
         return (struct voters_change){VOTERS_DEMOTE, m, reason};
     FOR_EACH (other, members, count) {
-        if (other->voter && !other->leader && !other->leaving && !other->sick && alive(other))
+        bool fit = m->leaving ? !other->stuck : !other->sick;
+        if (other->voter && !other->leader && !other->leaving && fit && alive(other))
             return (struct voters_change){VOTERS_HAND_OVER, other, reason};
     }
     return (struct voters_change){0};

@@ -31,6 +31,7 @@ struct voters_member {
     bool named;   /* controller.quorum.voters names it */
     bool founder; /* it formed the cluster together with others */
     bool sick;    /* its broker is demoted (../image/demotion.h) */
+    bool stuck;   /* so badly that it may not be able to store the log */
     int64_t silent_ms;
     struct slice rack; /* null: none */
 };

@@ -201,6 +201,7 @@ static struct voters_member member_of(const struct quorum *q, const struct image
                                   .leader = s->id == q->marker.raft_id,
                                   .leaving = drained,
                                   .sick = broker_is_demoted(img, node_id),
+                                  .stuck = broker_is_stuck(img, node_id),
                                   .gone = drained && b == NULL,
                                   .named = places_in_file(q, node_id) != NULL,
                                   .founder = s->id == raft_id_of(node_id, 0),

@@ -65,3 +65,4 @@ response
     error          string
   measure          bool   tag=30
   sick_folders     int64  tag=31
+  pauses_copying   bool   tag=32

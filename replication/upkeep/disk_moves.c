@@ -8,6 +8,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "replication/folder_health.h"
 #include "replication/journal/writer.h"
 #include "replication/log/cleanup/log_purges.h"
 #include "replication/log/files/partition_metadata.h"
@@ -43,7 +44,7 @@ struct mover {
     pthread_t thread;
     sem_t work;
     struct rest rest;
-    _Atomic bool stopping;
+    _Atomic bool stopping, paused;
     int64_t pause_us; /* own thread only: the pause that is due for what was copied last */
 };
 
@@ -587,6 +588,8 @@ static void rest_by_rate(struct mover *m)
         if (atomic_load(&m->bytes_per_second) != rate || rest_for(&m->rest, MIN(left_ms, LOOK_MS)))
             break;
     m->pause_us = 0;
+    while (atomic_load(&m->paused) && !rest_for(&m->rest, LOOK_MS))
+        continue;
 }
 
 /* Gives every moving replica a turn. Returns PROGRESS_MADE if any replica needs another turn at
@@ -639,6 +642,12 @@ void replicas_set_move_rate(struct replicas *rs, int64_t bytes_per_second)
 {
     if (rs->mover != NULL)
         atomic_store(&rs->mover->bytes_per_second, bytes_per_second);
+}
+
+void replicas_pause_moves(struct replicas *rs, bool paused)
+{
+    if (rs->mover != NULL)
+        atomic_store(&rs->mover->paused, paused);
 }
 
 void mover_stop(struct mover *m)

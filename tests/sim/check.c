@@ -177,7 +177,8 @@ static void check_removal(struct sim *s, const struct image_partition *old,
     FOR_EACH (id, old->replicas, old->replicas_count)
         removed = removed || !among(*id, p->replicas, p->replicas_count);
     FOR_EACH (id, p->replicas, removed ? p->replicas_count : 0)
-        if (!among(*id, old->isr, old->isr_count) && !among(*id, p->isr, p->isr_count))
+        if (!among(*id, old->isr, old->isr_count) && !among(*id, p->isr, p->isr_count) &&
+            image_find_broker(s->img, *id)->demotion.kind != DEMOTION_SLOW) /* it came and left */
             fail(s, "a move has ended, and node %d is not in sync", *id);
 }
 

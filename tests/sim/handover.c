@@ -18,8 +18,9 @@ bool node_has_handed_over(struct sim *s, int n)
 static const struct partition *sound_replica(const struct sim *s, int n, int index)
 {
     bool sound = n >= 0 && s->nodes[n].up && node_registered(s, n, s->img) &&
-                 image_broker_here(s->img, n) && !broker_is_demoted(s->img, n) &&
-                 !s->nodes[n].replicas[index].offline;
+                 image_broker_here(s->img, n) && !s->nodes[n].replicas[index].offline;
+    if (sound && broker_is_demoted(s->img, n))
+        sound = s->plan.one_harm && !image_find_broker(s->img, n)->demotion.fails_over;
     return sound ? s->nodes[n].replicas[index].partition : NULL;
 }
 

@@ -1,7 +1,7 @@
 /*
  * The simulation with half-broken nodes, whose hellos report what they measure. An even seed has
- * one harm and no other fault, and writes must go on within GAP_MS_MAX. An odd seed has the harm
- * among all other faults.
+ * one harm and no other fault, and writes must go on within GAP_MS_MAX. A leader that answers
+ * must then lose nothing (handover.c). An odd seed has the harm among all other faults.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -176,7 +176,8 @@ static struct plan draw(struct world *w, uint64_t seed)
                              .window = plan.window,
                              .session_ms = 1500,
                              .lag_ms = 30000,
-                             .flush_ms = 4};
+                             .flush_ms = 4,
+                             .one_harm = true};
     plan.step = step;
     plan.measure = measure;
     plan.more_ms = 8 * DEMOTION_WAIT_MS;

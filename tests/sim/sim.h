@@ -99,6 +99,7 @@ struct plan {
     /* For health.c; both may be NULL. */
     void (*step)(struct sim *s); /* each millisecond until the faults end */
     void (*measure)(struct sim *s, int n, struct message *hello);
+    bool one_harm;   /* there is no other fault, so a demoted leader has the time to hand over */
     int64_t more_ms; /* the cluster may need so much longer than END_MS to be well again */
 };
 

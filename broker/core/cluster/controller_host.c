@@ -297,6 +297,7 @@ void controller_host_answer(struct controller_host *h, const struct broker_hello
     out->fenced = answer.fenced;
     out->should_shutdown = answer.should_shutdown;
     out->measure = answer.advice.measure;
+    out->pauses_copying = answer.advice.pauses;
     out->sick_folders = (int64_t)answer.advice.folders;
     out->leader_id = status.leader_id;
     out->lease_ms =

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "broker/core/cluster/pings.h"
+#include "broker/core/cluster/replica_throttle.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "replication/folder_health.h"
@@ -73,7 +74,8 @@ static bool is_replaced(struct health_reports *h, bool leased) ON(NET)
 }
 
 /* Requests that wait on a broker without roles may never end, and a network thread may hang in a
- * write. Clients would wait for their timeouts. A closed connection sends them elsewhere. */
+ * write. Clients would wait for their timeouts. A closed connection sends them elsewhere. A slow
+ * broker answers them itself. */
 static void clients_release(struct health_reports *h) ON(NET)
 {
     const struct self *self = h->parts->self;
@@ -83,7 +85,8 @@ static void clients_release(struct health_reports *h) ON(NET)
     image_unref(img);
     bool leased = self_has_lease(self);
     bool replaced = is_replaced(h, leased) && h->serves;
-    if ((replaced || demoted > h->demoted) && !atomic_load(&self->resigned)) {
+    if ((replaced || demoted > MAX(h->demoted, (int8_t)DEMOTION_SLOW)) &&
+        !atomic_load(&self->resigned)) {
         LOG_INFO("closing the connections of clients", "reason=%s",
                  replaced ? "no_lease" : "demoted");
         h->parts->disconnect(h->parts->arg);
@@ -141,6 +144,9 @@ bool health_reports_take(struct health_reports *h, const struct broker_hello_res
     h->stale = r->fenced && r->lease_ms == 0;
     bool changed = h->advice.folders != (uint64_t)r->sick_folders;
     h->advice = (struct health_advice){.measure = r->measure, .folders = (uint64_t)r->sick_folders};
+    replica_throttle_pause(h->parts->throttle, r->pauses_copying);
+    if (replicas_loaded(h->parts->replicas))
+        replicas_pause_moves(h->parts->replicas, r->pauses_copying);
     for (int i = 0; changed && i < folders_count(h); i++)
         replicas_folder_avoid(h->parts->replicas, i,
                               (h->advice.folders & health_folder_bit(i)) != 0);

@@ -12,6 +12,7 @@
 #include "broker/core/cluster/wiring.h"
 
 struct link;
+struct replica_throttle;
 struct tls;
 
 struct link_parts {
@@ -19,6 +20,7 @@ struct link_parts {
     struct self *self;
     struct quorum *quorum;
     struct replicas *replicas;
+    struct replica_throttle *throttle;
     struct wiring *wiring;
     struct controller_host *controller; /* for the time when this node is the controller */
     const struct peers *peers;

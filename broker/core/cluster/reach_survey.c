@@ -5,7 +5,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "broker/core/cluster/backlogs.h"
 #include "coord/controller/report.h"
+#include "coord/image/demotion.h"
 #include "proto/base/ids.h"
 #include "proto/base/order.h"
 #include "proto/messages.h"
@@ -16,7 +18,8 @@
 #define ROLL_MS 2000
 /* For a node's own survey, only the links of the node and of so many others are tried. Otherwise
  * the start of a large cluster would open too many connections. */
-#define WITNESSES 2
+#define WITNESSES         2
+#define BACKLOG_BYTES_MAX ((int64_t)1 << 42) /* so that no sum overflows */
 
 struct reach_survey {
     struct reach_question q;
@@ -40,6 +43,8 @@ static struct reach_survey *survey_new(const struct reach_question *q)
     *s =
         (struct reach_survey){.q = *q, .img = quorum_image(q->quorum), .ask_ms = ASK_MS, .open = 1};
     quorum_status(q->quorum, &s->status);
+    if (q->replicas != NULL)
+        backlogs_add(&s->found, q->replicas, s->img, q->self);
     return s;
 }
 
@@ -60,6 +65,7 @@ static void survey_release(struct reach_survey *s)
         qsort(s->found.nodes.items, s->found.nodes.count, sizeof(struct reach_node), by_node);
     if (s->found.cuts.count > 0)
         qsort(s->found.cuts.items, s->found.cuts.count, sizeof(struct reach_cut), by_link);
+    reach_sort_backlogs(&s->found);
     s->q.done(s->q.arg, &s->found);
     reach_deinit(&s->found);
     image_unref(s->img);
@@ -164,6 +170,12 @@ static void told(void *arg, int err, const void *response)
         snprintf(cut.error, sizeof(cut.error), SLICE_FMT, SLICE_ARG(r->cuts[i].error));
         vec_push(&found->cuts, cut);
     }
+    for (int32_t i = 0; error == NULL && i < r->backlogs_count; i++) {
+        const struct cluster_status_backlog *b = &r->backlogs[i];
+        struct reach_backlog backlog = {b->topic_id, b->partition, b->node,
+                                        MIN(MAX(b->bytes, 0), BACKLOG_BYTES_MAX), b->behind_ms};
+        vec_push(&found->backlogs, backlog);
+    }
     call_free(call);
 }
 
@@ -175,8 +187,11 @@ static void node_ask(struct reach_survey *s, int32_t id, int32_t *nodes, int cou
         links_try(s, nodes, count);
         return;
     }
-    struct cluster_status_request in = {
-        .restart_of = -1, .tries = true, .try_nodes = nodes, .try_nodes_count = count};
+    struct cluster_status_request in = {.restart_of = -1,
+                                        .tries = true,
+                                        .try_nodes = nodes,
+                                        .try_nodes_count = count,
+                                        .wants_backlogs = s->q.replicas != NULL};
     bool controller_port = one_votes(s, id) || !both_are_brokers(s, id);
     peers_call(s->q.peers, s->q.thread, s->img,
                &(struct peers_call){id, controller_port ? PEERS_CONTROLLER : PEERS_AS_NODE,
@@ -204,6 +219,11 @@ void reach_survey_without(const struct reach_question *q, int32_t node_id)
     int count = nodes_up(s, node_id, nodes, QUORUM_MEMBERS_MAX);
     for (int i = 0; i < count; i++)
         node_ask(s, nodes[i], nodes, count);
+    bool demoted = false;
+    FOR_EACH (id, nodes, count)
+        demoted = demoted || broker_is_demoted(s->img, *id);
+    if (demoted && image_broker_here(s->img, node_id))
+        node_ask(s, node_id, NULL, 0);
     survey_release(s);
 }
 

@@ -7,6 +7,7 @@
 #include "broker/core/config/node_settings.h"
 #include "coord/image/image_diff.h"
 #include "coord/image/image_resources.h"
+#include "coord/image/topic_config.h"
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 #include "proto/base/thread.h"
@@ -29,6 +30,7 @@ struct replica_throttle {
     const struct config *config;
     int32_t node_id;
     _Atomic bool idle[LIMITS_COUNT]; /* true: no limit, and no need for the lock */
+    _Atomic bool paused;
     struct mutex lock;
     struct limit limits[LIMITS_COUNT]; /* guarded by lock */
     int arriving;                      /* guarded by lock: replicas that move here */
@@ -132,6 +134,31 @@ static bool is_named(const struct image_topic *topic, const char *setting, int32
 
 /* --- Copying --- */
 
+static struct image *newest_image(struct replica_throttle *t)
+{
+    mutex_lock(&t->lock);
+    struct image *img = t->newest != NULL ? image_ref(t->newest) : NULL;
+    mutex_unlock(&t->lock);
+    return img;
+}
+
+void replica_throttle_pause(struct replica_throttle *t, bool paused)
+{
+    atomic_store(&t->paused, paused);
+}
+
+static bool is_paused(struct replica_throttle *t, struct uuid topic_id, int32_t partition,
+                      int32_t replica)
+{
+    struct image *img = atomic_load(&t->paused) ? newest_image(t) : NULL;
+    const struct image_topic *topic = img ? image_find_topic_by_id(img, topic_id) : NULL;
+    const struct image_partition *p = topic ? image_find_partition(topic, partition) : NULL;
+    bool paused = p != NULL && !ids_contain(p->isr, p->isr_count, replica) &&
+                  p->isr_count >= topic_config_number(img, topic, "min.insync.replicas", NULL);
+    image_unref(img);
+    return paused;
+}
+
 /* Needs the lock. */
 static int64_t rate_now(const struct replica_throttle *t, enum limit_kind kind, int64_t now_ms)
 {
@@ -166,9 +193,7 @@ static unsigned follower_limits(struct replica_throttle *t, struct uuid topic_id
          moves = !atomic_load(&t->idle[LIMIT_MOVES]);
     if (!named && !moves)
         return 0;
-    mutex_lock(&t->lock);
-    struct image *img = t->newest != NULL ? image_ref(t->newest) : NULL;
-    mutex_unlock(&t->lock);
+    struct image *img = newest_image(t);
     const struct image_topic *topic = img ? image_find_topic_by_id(img, topic_id) : NULL;
     const struct image_partition *p = topic ? image_find_partition(topic, partition) : NULL;
     unsigned limits = 0;
@@ -188,7 +213,8 @@ bool replica_throttle_follower_waits(struct replica_throttle *t, struct uuid top
 {
     unsigned limits = follower_limits(t, topic_id, partition);
     *limited = limits != 0;
-    return ((limits & 1u << LIMIT_FOLLOWER) && waits(t, LIMIT_FOLLOWER)) ||
+    return is_paused(t, topic_id, partition, t->node_id) ||
+           ((limits & 1u << LIMIT_FOLLOWER) && waits(t, LIMIT_FOLLOWER)) ||
            ((limits & 1u << LIMIT_MOVES) && waits(t, LIMIT_MOVES));
 }
 
@@ -215,7 +241,8 @@ static bool leader_limits(const struct replica_throttle *t, const struct image_t
 bool replica_throttle_leader_waits(struct replica_throttle *t, const struct image_topic *topic,
                                    int32_t partition, int32_t replica)
 {
-    return leader_limits(t, topic, partition, replica) && waits(t, LIMIT_LEADER);
+    return (replica >= 0 && topic != NULL && is_paused(t, topic->id, partition, replica)) ||
+           (leader_limits(t, topic, partition, replica) && waits(t, LIMIT_LEADER));
 }
 
 void replica_throttle_leader_sent(struct replica_throttle *t, const struct image_topic *topic,

@@ -21,6 +21,9 @@ struct replica_throttle *replica_throttle_new(const struct config *config);
 void replica_throttle_free(struct replica_throttle *t);
 /* Applies a new image's limits and moves. */
 void replica_throttle_published(struct replica_throttle *t, struct image *img);
+/* This node has become slow, and copying may be the cause. So all copying from and to it pauses,
+ * except for partitions that take no writes without it. */
+void replica_throttle_pause(struct replica_throttle *t, bool paused);
 
 /* For a follower. The first function returns true if this partition must wait before it is fetched
  * again, and tells whether it has a limit at all. The second one counts the bytes that were

@@ -4,11 +4,14 @@
  *
  * Stored locks alone would not do. Kafka's clients drop their acknowledgements as soon as they know
  * of another leader, so their records would come again.
+ *
+ * A demoted leader has no time for this.
  */
 #include <unistd.h>
 
 #include "broker/core/cluster/handover.h"
 #include "broker/features/queues/queue_internal.h"
+#include "coord/image/demotion.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/handover.h"
@@ -59,7 +62,7 @@ void queues_put_off(void *state, const struct image *img, struct map *handovers)
         if (p == NULL || p->leader != s->parts.self->id)
             continue;
         mutex_lock(&q->lock);
-        if (p->successor < 0)
+        if (p->successor < 0 || demotion_hands_over(img, topic, key.partition))
             yield_call_off(q);
         else if (yield_step(q))
             map_put(handovers, MAP_KEY(key), s);

@@ -76,6 +76,10 @@ static void cuts_fill(struct request *req, const struct reach *reach)
             .peer = cut->to,
             .controller_port = cut->controller_port,
             .error = arena_copy(&req->arena, slice_from_text(cut->error))};
+    out->backlogs = cluster_status_backlog_array(&req->arena, (int32_t)reach->backlogs.count);
+    FOR_EACH (b, reach->backlogs.items, reach->backlogs.count)
+        out->backlogs[out->backlogs_count++] = (struct cluster_status_backlog){
+            b->topic_id, b->partition, b->node_id, b->bytes, b->behind_ms};
 }
 
 static void links_tried(void *arg, const struct reach *reach)
@@ -96,7 +100,13 @@ static void links_try(struct request *req, const struct cluster_status_request *
 {
     thread_assert(&NET);
     struct node *n = req->node;
-    struct reach_question q = {n->self.id, n->quorum, n->peers, req->thread, links_tried, req};
+    struct reach_question q = {n->self.id,
+                               n->quorum,
+                               n->peers,
+                               req->thread,
+                               links_tried,
+                               req,
+                               !in->tries || in->wants_backlogs ? n->replicas : NULL};
     request_hold(req);
     if (in->tries)
         reach_try(&q, in->try_nodes, in->try_nodes_count);
@@ -127,7 +137,7 @@ HANDLER(cluster_status)
     if (known && !in->tries && in->restart_of < 0 && (in->calls_roll || !in->brief)) {
         request_hold(req);
         reach_roll_call(&(struct reach_question){n->self.id, n->quorum, n->peers, req->thread,
-                                                 roll_called, req});
+                                                 roll_called, req, NULL});
         return;
     }
     facts_fill(req, NULL);

@@ -62,6 +62,8 @@ static bool is_in_sync(const struct image *img, int32_t id)
         FOR_EACH (p, (*topic)->partitions, (*topic)->partitions_count)
             if (p->leader >= 0 && ids_contain(p->replicas, p->replicas_count, id) &&
                 !ids_contain(p->isr, p->isr_count, id) &&
+                demotion_of(img, (*topic)->id, (int32_t)(p - (*topic)->partitions), id) !=
+                    DEMOTION_SLOW &&
                 !ids_contain(p->adding, p->adding_count, id))
                 return false;
     return true;
@@ -86,7 +88,7 @@ static void survey(void *arg)
     thread_assert(&NET);
     struct probes *p = arg;
     reach_survey_own(&(struct reach_question){p->from.self->id, p->from.quorum, p->from.peers,
-                                              p->from.thread, surveyed, p});
+                                              p->from.thread, surveyed, p, NULL});
 }
 
 static void survey_start(struct probes *p)
@@ -107,10 +109,11 @@ static const char *why_not_linked(struct probes *p)
     return p->said[0] != '\0' ? p->said : "The links to the other nodes are being tried.\n";
 }
 
-/* A broker with one bad folder of several still serves the others. */
+/* A broker with one bad folder of several still serves the others. A slow one serves, too, and a
+ * rolling restart would wait for it for ever. */
 static bool is_wholly_demoted(const struct image_broker *b)
 {
-    return b->demotion.kind != DEMOTION_NONE && slice_is_null(b->demotion.partitions);
+    return b->demotion.kind > DEMOTION_SLOW && slice_is_null(b->demotion.partitions);
 }
 
 static bool any_serves(const struct image *img)

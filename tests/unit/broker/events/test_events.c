@@ -121,7 +121,8 @@ static void a_demotion_is_named_with_its_cause(void **state)
     (void)state;
     kit_topic_on(&k, "t", "2", IDS(1, 2, 3), 3);
     struct image *before = metadata_image(k.m);
-    struct demote_broker c = {kit_broker(1), {DEMOTION_STUCK, 1, SLICE("/a is full"), SLICE_NULL}};
+    struct demote_broker c = {kit_broker(1),
+                              {DEMOTION_STUCK, 1, SLICE("/a is full"), SLICE_NULL, 1}};
     assert_int_equal(KIT_RUN(&k, demote_broker, &c), ERR_NONE);
     record_since(before);
     newest_says("health", "Broker 1: it is demoted, because /a is full.");

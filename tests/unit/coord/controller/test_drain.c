@@ -2,6 +2,8 @@
  * refused are tested in test_balance.c. */
 #include "balance_kit.h"
 
+#include "coord/image/demotion.h"
+
 static int64_t drain_looks(struct kit *k, struct controller *c, int64_t now_ms)
 {
     for (int i = 0; i < 100; i++) {
@@ -83,9 +85,52 @@ static void replicas_of_a_broker_that_was_unregistered_are_made_anew(void **unus
     end(&k, c);
 }
 
+static void demotion_set(struct kit *k, int32_t id, int8_t kind)
+{
+    struct demote_broker c = {kit_broker(id), {.kind = kind}};
+    assert_int_equal(KIT_RUN(k, demote_broker, &c), ERR_NONE);
+}
+
+static void slow_brokers_are_balanced_and_drained_onto_new_ones(void **unused)
+{
+    (void)unused;
+    struct kit k;
+    struct controller *c = begin(&k, 3);
+    int64_t now_ms = drain_looks(&k, c, 1000050);
+    for (int32_t id = 1; id <= 3; id++) {
+        join(&k, 3 + id, NULL);
+        demotion_set(&k, id, DEMOTION_SLOW);
+    }
+    now_ms = drain_looks(&k, c, now_ms);
+    for (int32_t id = 1; id <= 6; id++)
+        assert_int_equal(drain_left(kit_image(&k), id), 10);
+    for (int32_t id = 1; id <= 3; id++) {
+        set_broker(&k, id, BROKER_DRAIN, SLICE("true"));
+        now_ms = drain_looks(&k, c, now_ms);
+        assert_int_equal(drain_left(kit_image(&k), id), 0);
+    }
+    end(&k, c);
+}
+
+static void a_slow_broker_takes_the_replicas_that_no_other_can(void **unused)
+{
+    (void)unused;
+    struct kit k;
+    struct controller *c = begin(&k, 4);
+    demotion_set(&k, 4, DEMOTION_SLOW);
+    set_broker(&k, 1, BROKER_DRAIN, SLICE("true"));
+    drain_looks(&k, c, 1000050);
+    assert_int_equal(drain_left(kit_image(&k), 1), 0);
+    demotion_set(&k, 4, DEMOTION_NONE);
+    finish_moves(&k);
+    end(&k, c);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(slow_brokers_are_balanced_and_drained_onto_new_ones),
+        cmocka_unit_test(a_slow_broker_takes_the_replicas_that_no_other_can),
         cmocka_unit_test(of_two_dead_brokers_neither_keeps_the_other),
         cmocka_unit_test(a_living_broker_goes_though_a_dead_one_goes_too),
         cmocka_unit_test(replicas_of_a_broker_that_was_unregistered_are_made_anew),

@@ -104,7 +104,10 @@ static void a_broker_waits_longer_each_time_also_with_a_new_controller(void **st
                                       "the disk of the log folder /a is full"));
         w->of[2].full = false;
         demotions_deinit(&w->d);
-        assert_string_equal(after(w, wait_ms), ",stuck,");
+        assert_string_equal(after(w, DEMOTION_WAIT_MS), ",stuck,");
+        /* As a slow one, it joins each ISR that has no other follower. */
+        if (wait_ms > DEMOTION_WAIT_MS)
+            assert_string_equal(after(w, wait_ms - DEMOTION_WAIT_MS), ",slow,");
         assert_string_equal(after(w, STEP_MS), ",,");
     }
     pass(w, DEMOTION_FORGET_MS);
@@ -112,6 +115,51 @@ static void a_broker_waits_longer_each_time_also_with_a_new_controller(void **st
     w->of[2].full = true;
     pass(w, STEP_MS);
     assert_int_equal(broker(w, 2)->demotion.count, 1);
+}
+
+static void a_recovered_broker_that_fails_again_is_demoted_as_before(void **state)
+{
+    struct world *w = *state;
+    const char *const recovered[] = {",,", ",unreached,", ",unreached,"};
+    FOR_EACH (then, recovered, 3) {
+        w->of[1].cut_ms[2] = w->now_ms;
+        assert_string_equal(after(w, 3000), ",unreached,");
+        assert_true(broker(w, 2)->demotion.fails_over);
+        assert_true(slice_equals_text(broker(w, 2)->demotion.cause, "broker 1 cannot reach it"));
+        w->of[1].cut_ms[2] = 0;
+        assert_string_equal(after(w, DEMOTION_WAIT_MS), *then);
+        assert_false(broker(w, 2)->demotion.fails_over);
+    }
+}
+
+static void only_a_leader_that_cannot_hand_over_is_failed_over(void **state)
+{
+    struct world *w = *state;
+    w->of[1].cut_ms[2] = w->of[1].cut_ms[3] = w->now_ms;
+    assert_string_equal(after(w, 3000), "stuck,,");
+    assert_false(broker(w, 1)->demotion.fails_over);
+    w->of[1] = (struct harm){.full = true};
+    assert_string_equal(after(w, 3000), "stuck,,");
+    assert_false(broker(w, 1)->demotion.fails_over);
+    w->of[1] = (struct harm){.hung_ms = w->now_ms};
+    assert_string_equal(after(w, 2000), "stuck,,");
+    assert_true(broker(w, 1)->demotion.fails_over);
+}
+
+static void a_disk_that_is_slow_only_while_replicas_are_copied_demotes_nobody(void **state)
+{
+    struct world *w = *state;
+    int copied = 0;
+    for (int i = 0; i < 100; i++) {
+        copied += !w->of[1].advice.pauses;
+        w->of[1].sync_us = w->of[1].advice.pauses ? 0 : 400000;
+        assert_string_equal(after(w, 1000), ",,");
+        assert_false(w->of[2].advice.pauses);
+    }
+    assert_true(copied >= 33);
+    w->of[1].sync_us = 400000;
+    assert_string_equal(after(w, 4000), "slow,,");
+    assert_false(w->of[1].advice.pauses); /* it did not help, and moves have to end */
 }
 
 static void a_hung_folder_counts_but_not_one_large_sync(void **state)
@@ -254,6 +302,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_broker_waits_longer_each_time_also_with_a_new_controller),
+        TEST(a_recovered_broker_that_fails_again_is_demoted_as_before),
+        TEST(only_a_leader_that_cannot_hand_over_is_failed_over),
+        TEST(a_disk_that_is_slow_only_while_replicas_are_copied_demotes_nobody),
         TEST(a_hung_folder_counts_but_not_one_large_sync),
         TEST(a_harm_of_all_or_most_demotes_nobody),
         TEST(a_full_disk_is_not_quicker_than_any_other),

@@ -157,7 +157,7 @@ static void only_what_fits_is_rebuilt(void **state)
 static void demoted_broker_gets_no_replicas(void **state)
 {
     struct world *w = *state = one_down("-----", 5000);
-    struct demote_broker c = {kit_broker(5), {DEMOTION_UNREACHED, 1, SLICE("cut"), SLICE_NULL}};
+    struct demote_broker c = {kit_broker(5), {DEMOTION_UNREACHED, 1, SLICE("cut"), SLICE_NULL, 0}};
     assert_int_equal(KIT_RUN(&w->k, demote_broker, &c), ERR_NONE);
     int64_t before = held(w, 5);
     pass(w, 20000);

@@ -143,7 +143,7 @@ static void a_stuck_broker_is_not_counted_on(void **state)
     (void)state;
     begin(&k);
     assert_int_equal(kit_topic_on(&k, "t", "2", IDS(1, 3), 2), ERR_NONE);
-    struct demote_broker c = {kit_broker(3), {DEMOTION_STUCK, 1, SLICE("full"), SLICE_NULL}};
+    struct demote_broker c = {kit_broker(3), {DEMOTION_STUCK, 1, SLICE("full"), SLICE_NULL, 0}};
     assert_int_equal(KIT_RUN(&k, demote_broker, &c), ERR_NONE);
     assert_false(may_stop(&k, 3, 2, "quorum: 1 other voter is up, 2 needed"));
     assert_false(may_stop(&k, 3, 1, "t-0: 0 other replicas are in sync"));
@@ -151,9 +151,30 @@ static void a_stuck_broker_is_not_counted_on(void **state)
     kit_deinit(&k);
 }
 
+static void a_slow_replica_counts_once_it_has_caught_up(void **state)
+{
+    struct kit k;
+    (void)state;
+    begin(&k);
+    assert_int_equal(kit_topic_on(&k, "t", "2", IDS(1, 2, 3), 3), ERR_NONE);
+    struct demote_broker c = {kit_broker(3), {DEMOTION_SLOW, 1, SLICE("slow"), SLICE_NULL, 0}};
+    assert_int_equal(KIT_RUN(&k, demote_broker, &c), ERR_NONE);
+    assert_false(may_stop(&k, 3, 2, "t-0: 1 other replica is in sync")); /* no leader has told */
+    struct reach_backlog far = {kit_image(&k)->topics[0]->id, 0, 3, 81234567, 20000};
+    vec_push(&reach.backlogs, far);
+    assert_false(may_stop(&k, 3, 2, "slow replicas have to copy about 81000000 bytes first\n"));
+    reach.backlogs.items[0].behind_ms = 900;
+    assert_true(may_stop(&k, 3, 1, "may stop"));
+    assert_true(may_stop(&k, 3, 2, "may stop"));
+    assert_int_equal(kit_isr(&k, "t", IDS(1), 1), ERR_NONE);
+    assert_false(may_stop(&k, 3, 1, "t-0: 0 other replicas are in sync"));
+    kit_deinit(&k);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_slow_replica_counts_once_it_has_caught_up),
         cmocka_unit_test(a_stuck_broker_is_not_counted_on),
         cmocka_unit_test(the_others_must_reach_each_other),
         cmocka_unit_test(a_node_that_only_votes_counts_if_it_answers),

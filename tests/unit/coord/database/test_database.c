@@ -60,7 +60,7 @@ static void comes_back_from_a_snapshot_of_the_pinned_moment(void **unused)
     command_encode_unfence_broker(&b, &(struct broker_change){1, -1}); /* 3 was the last leader */
     assert_int_equal(apply(&n, &b), ERR_NONE);
     struct demote_broker demote = {{1, -1},
-                                   {1, 2, SLICE("a cause"), SLICE("one topic id and 0..")}};
+                                   {1, 2, SLICE("a cause"), SLICE("one topic id and 0.."), 1}};
     command_encode_demote_broker(&b, &demote);
     assert_int_equal(apply(&n, &b), ERR_NONE);
     commit(&n, SLICE("g1"), 41);

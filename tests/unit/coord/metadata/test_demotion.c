@@ -1,24 +1,46 @@
 /* What a demotion does to leaders, ISRs and coordinators. */
 #include "coord/image/demotion.h"
+#include "proto/handover.h"
 #include "tests/unit/coord/metadata/metadata_kit.h"
+
+static int level; /* all tests run at both levels that have demotions */
 
 static void begin(struct kit *k, const char *min_isr)
 {
     kit_init(k);
-    kit_level(k, LEVEL_NOW);
+    kit_level(k, level);
     kit_brokers(k, 3);
     assert_int_equal(kit_topic_on(k, "t", min_isr, IDS(1, 2, 3), 3), ERR_NONE);
 }
 
 static enum error_code demote_some(struct kit *k, int32_t id, int8_t kind, struct slice partitions)
 {
-    struct demote_broker c = {kit_broker(id), {kind, 1, SLICE("a cause"), partitions}};
+    struct demote_broker c = {kit_broker(id), {kind, 1, SLICE("a cause"), partitions, 0}};
+    c.demotion.fails_over = kind > DEMOTION_SLOW && level >= LEVEL_MILD_DEMOTIONS;
     return KIT_RUN(k, demote_broker, &c);
+}
+
+static void hand_all_over(struct kit *k)
+{
+    for (int32_t i = 0; i < kit_image(k)->topics_count; i++) {
+        const struct image *img = kit_image(k);
+        const struct image_partition *p = img->topics[i]->partitions;
+        if (p->successor < 0)
+            continue;
+        struct alter_partition c = {.node_id = p->leader,
+                                    .broker_epoch = image_find_broker(img, p->leader)->epoch,
+                                    .topic_id = img->topics[i]->id,
+                                    .leader_epoch = p->leader_epoch,
+                                    .partition_epoch = p->partition_epoch,
+                                    .verdict = HANDOVER_READY};
+        assert_int_equal(KIT_RUN(k, alter_partition, &c), ERR_NONE);
+    }
 }
 
 static void demote(struct kit *k, int32_t id, int8_t kind)
 {
     assert_int_equal(demote_some(k, id, kind, SLICE_NULL), ERR_NONE);
+    hand_all_over(k);
 }
 
 static uint32_t absent(struct kit *k)
@@ -148,6 +170,59 @@ static void one_of_two_disks_demotes_only_its_replicas(void **state)
     kit_deinit(&k);
 }
 
+/* This and the next two show that the older level still decides as older software does. */
+static void a_slow_leader_stays_until_it_has_handed_over(void **state)
+{
+    (void)state;
+    struct kit k;
+    begin(&k, "2");
+    assert_int_equal(demote_some(&k, 1, DEMOTION_SLOW, SLICE_NULL), ERR_NONE);
+    if (level >= LEVEL_MILD_DEMOTIONS) {
+        EXPECT(&k, "t", 1, 1, 2, 3);
+        hand_all_over(&k);
+    }
+    EXPECT(&k, "t", 2, 2, 3);
+    kit_deinit(&k);
+}
+
+static void an_eligible_replica_replaces_an_unreached_leader(void **state)
+{
+    (void)state;
+    struct kit k;
+    begin(&k, "2");
+    demote(&k, 1, DEMOTION_UNREACHED);
+    assert_int_equal(KIT_FENCE(&k, 2), ERR_NONE);
+    assert_int_equal(KIT_FENCE(&k, 3), ERR_NONE);
+    assert_int_equal(KIT_UNFENCE(&k, 2), ERR_NONE);
+    EXPECT(&k, "t", 1, 1);
+    assert_int_equal(KIT_UNFENCE(&k, 3), ERR_NONE);
+    int32_t leader = level >= LEVEL_MILD_DEMOTIONS ? 3 : 1;
+    EXPECT(&k, "t", leader, leader);
+    kit_deinit(&k);
+}
+
+static void a_move_lets_a_slow_replica_in_only_for_its_end(void **state)
+{
+    (void)state;
+    struct kit k;
+    begin(&k, "2");
+    assert_int_equal(kit_register(&k, 4, 1, -1, NULL), ERR_NONE);
+    assert_int_equal(KIT_UNFENCE(&k, 4), ERR_NONE);
+    demote(&k, 3, DEMOTION_SLOW);
+    struct alter_reassignment c = {
+        .topic = SLICE("t"), .replicas = (int32_t[]){1, 4, 3}, .replicas_count = 3};
+    assert_int_equal(KIT_RUN(&k, alter_reassignment, &c), ERR_NONE);
+    assert_int_equal(absent(&k), 4);
+    assert_int_equal(kit_isr(&k, "t", IDS(1, 2, 4), 3), ERR_NONE);
+    assert_int_equal(absent(&k), level >= LEVEL_MILD_DEMOTIONS ? 0 : 4);
+    assert_int_equal(kit_isr(&k, "t", IDS(1, 2, 4, 3), 4), ERR_NONE);
+    if (level >= LEVEL_MILD_DEMOTIONS)
+        EXPECT(&k, "t", 1, 1, 4);
+    else
+        EXPECT(&k, "t", 1, 1, 2, 4);
+    kit_deinit(&k);
+}
+
 static int replicas_on(struct kit *k, const char *topic, int32_t id)
 {
     const struct image_topic *t = image_find_topic(kit_image(k), slice_from_text(topic));
@@ -186,6 +261,12 @@ int main(void)
         cmocka_unit_test(an_unreached_broker_follows_and_leads_only_as_the_last),
         cmocka_unit_test(one_of_two_disks_demotes_only_its_replicas),
         cmocka_unit_test(new_partitions_avoid_a_demoted_broker_while_others_can_take_them),
+        cmocka_unit_test(a_slow_leader_stays_until_it_has_handed_over),
+        cmocka_unit_test(an_eligible_replica_replaces_an_unreached_leader),
+        cmocka_unit_test(a_move_lets_a_slow_replica_in_only_for_its_end),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    level = LEVEL_DEMOTIONS;
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    level = LEVEL_NOW;
+    return failed + cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -77,7 +77,8 @@ static void a_sick_successor_ends_an_election(void **state)
     struct kit k;
     begin(&k, LEVEL_NOW);
     elect(&k);
-    struct demote_broker c = {kit_broker(2), {DEMOTION_UNREACHED, 1, SLICE("a cause"), SLICE_NULL}};
+    struct demote_broker c = {kit_broker(2),
+                              {DEMOTION_UNREACHED, 1, SLICE("a cause"), SLICE_NULL, 0}};
     assert_int_equal(KIT_RUN(&k, demote_broker, &c), ERR_NONE);
     EXPECT(&k, 1, -1, 2, 1, 3);
     kit_deinit(&k);
@@ -143,6 +144,26 @@ static void expect_replaced_after(int64_t wait_ms, bool has_queue)
     kit_deinit(&k);
 }
 
+static void a_demoted_leader_has_only_a_short_time(void **state)
+{
+    (void)state;
+    struct kit k;
+    struct overdue o = {0};
+    struct controller_effects fx = {0};
+    begin(&k, LEVEL_NOW);
+    struct demote_broker c = {kit_broker(1), {.kind = DEMOTION_SLOW}};
+    assert_int_equal(KIT_RUN(&k, demote_broker, &c), ERR_NONE);
+    int64_t ms = 0;
+    while (fx.commands.count == 0)
+        overdue_tick(&o, kit_image(&k), ms += 50, &fx);
+    assert_in_range(ms, OVERDUE_DEMOTED_MS, OVERDUE_DEMOTED_MS + 2 * OVERDUE_DEMOTED_LOOK_MS);
+    assert_int_equal(kit_run(&k, fx.commands.items), ERR_NONE);
+    assert_int_equal(kit_partition(&k, "t", 0)->leader, 2);
+    controller_effects_deinit(&fx);
+    overdue_deinit(&o);
+    kit_deinit(&k);
+}
+
 static void the_controller_replaces_a_leader_that_never_tells(void **state)
 {
     (void)state;
@@ -169,6 +190,7 @@ int main(void)
         cmocka_unit_test(a_sick_successor_ends_an_election),
         cmocka_unit_test(a_move_ends_however_its_handover_does),
         cmocka_unit_test(a_canceled_move_hands_back),
+        cmocka_unit_test(a_demoted_leader_has_only_a_short_time),
         cmocka_unit_test(the_controller_replaces_a_leader_that_never_tells),
         cmocka_unit_test(a_lower_level_changes_the_leader_at_once),
     };

@@ -70,6 +70,17 @@ static void sick_leader_hands_over_to_a_voter_that_is_well(void **state)
     expect(next(m, 3, 3), VOTERS_SETTLED, -1);
 }
 
+static void drained_voter_is_replaced_by_a_slow_standby_but_not_by_a_stuck_one(void **state)
+{
+    (void)state;
+    struct voters_member m[] = {voter(1), voter(2), voter(3), standby(4), standby(5)};
+    m[0].leader = m[1].leaving = m[3].sick = true;
+    expect(next(m, 5, 3), VOTERS_PROMOTE, 5);
+    expect(next(m, 4, 3), VOTERS_PROMOTE, 4);
+    m[3].stuck = true;
+    expect(next(m, 4, 3), VOTERS_SETTLED, -1);
+}
+
 static void drained_voter_is_replaced_first_and_hands_its_leadership_over(void **state)
 {
     (void)state;
@@ -139,6 +150,7 @@ int main(void)
         cmocka_unit_test(dead_voter_keeps_its_vote_where_nobody_can_take_it),
         cmocka_unit_test(sick_leader_hands_over_to_a_voter_that_is_well),
         cmocka_unit_test(drained_voter_is_replaced_first_and_hands_its_leadership_over),
+        cmocka_unit_test(drained_voter_is_replaced_by_a_slow_standby_but_not_by_a_stuck_one),
         cmocka_unit_test(more_and_fewer_one_at_a_time),
         cmocka_unit_test(votes_spread_over_racks),
         cmocka_unit_test(number_grows_with_the_named_members),

@@ -1,0 +1,11 @@
+/* Tells how far slow replicas are behind this node, for the check before a restart. */
+#pragma once
+
+#include "coord/controller/reach.h"
+#include "coord/image/image.h"
+#include "replication/replicas.h"
+
+/* Adds one for each replica in reserve (coord/image/demotion.h) of the partitions that `self`
+ * leads. Any thread. */
+void backlogs_add(struct reach *to, struct replicas *replicas, const struct image *img,
+                  int32_t self);

@@ -1,0 +1,19 @@
+/* Reads what the leader has noted about a follower. */
+#include "replication/partition/partition_backlog.h"
+
+#include "replication/partition/partition_internal.h"
+
+enum error_code partition_backlog(struct partition *p, int32_t node_id, int64_t now_ms,
+                                  int64_t *bytes, int64_t *behind_ms)
+{
+    const struct follower *f = p->role == PARTITION_LEADER ? isr_find_follower(p, node_id) : NULL;
+    int64_t end = log_end_offset(p->log);
+    *bytes = *behind_ms = 0;
+    if (f == NULL)
+        return ERR_NOT_LEADER_OR_FOLLOWER;
+    if (f->end_offset >= end) /* it does not fetch an idle partition again */
+        return ERR_NONE;
+    *bytes = log_bytes_between(p->log, f->end_offset, end);
+    *behind_ms = f->caught_up_ms == FOLLOWER_NEVER ? INT64_MAX : now_ms - f->caught_up_ms;
+    return ERR_NONE;
+}
