@@ -249,5 +249,8 @@ class ConsumerMember(Member):
 
     def leave(self) -> None:
         self.is_known = True
-        self.try_coordinator(self.key, CONSUMER_HEARTBEAT, self._body(-1), heartbeat_result, FENCED)
+        # As in Kafka, there is no group until a member has joined.
+        allowed = FENCED if self.epoch else FENCED | {errors.GROUP_ID_NOT_FOUND}
+        self.try_coordinator(self.key, CONSUMER_HEARTBEAT, self._body(-1), heartbeat_result,
+                             allowed)
         self.member_id, self.epoch, self.is_known = "", 0, False
