@@ -51,13 +51,8 @@ int mirror_alter(struct cluster *c, const struct alter_mirror_request *in,
         settings_put(&c->settings, "request.timeout.ms", "120000"); /* the source may be slow */
     if (status == STATUS_DONE)
         status = cluster_ask(c, NULL, API_ALTER_MIRROR, 0, in, out);
-    if (status != STATUS_DONE)
-        return status;
-    status = refusal(out->error_code, out->error_message, in->mirror);
-    FOR_EACH (it, out->findings, status != STATUS_DONE ? out->findings_count : 0)
-        if (it->problem && !slice_equal(it->sentence, out->error_message))
-            (void)refusal(out->error_code, it->sentence, in->mirror);
-    return status;
+    return status == STATUS_DONE ? refusal(out->error_code, out->error_message, in->mirror)
+                                 : status;
 }
 
 int findings_print(const struct cluster *c, const struct mirror_finding *findings, int32_t count)
