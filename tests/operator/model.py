@@ -32,6 +32,9 @@ class Topic:
     offsets: dict = field(default_factory=dict)  # of its consumer group, by partition
     queue: Queue | None = None
     thinned: bool = False  # the operator has let records leave the disks
+    shortened: int = 0  # when its oldest records were last deleted, maybe before a copy had them
+    transacted: int = 0  # when a transaction last wrote to it
+    readers: set = field(default_factory=set)  # of a deleted topic: the users who could read it
 
     @property
     def tiered(self):
@@ -53,6 +56,12 @@ class Topic:
 
     def jobs(self):
         return [r for r in self.needed() if r.value in self.queue.waiting]
+
+    def continues(self, earlier):
+        """Whether nothing has happened to it since, but writes without a transaction."""
+        def shape(t):
+            return t.number, t.partitions, t.settings, t.shortened, t.transacted
+        return earlier is not None and shape(self) == shape(earlier)
 
     def add(self, records):
         self.records += records
@@ -98,7 +107,8 @@ class World:
         self.site = None  # takes the writes
         self.copy = None  # mirrors it
         self.lost = None  # was lost in a failover
-        self.lost_topics = {}  # the numbers of its topics, by name
+        self.lost_topics = {}  # as they were promised there, by name
+        self.refusals = set()  # words of the reasons for which this step may be refused
         self.backup = None  # of single nodes
         self.saved = None  # the last backup of the whole cluster
         self.kept = {}  # deleted topics that can come back, by name
@@ -115,6 +125,10 @@ class World:
 
     def sites(self):
         return [site for site in (self.site, self.copy) if site]
+
+    def may_refuse(self, words, because=True):
+        if because:
+            self.refusals.add(words)
 
     def number(self):
         self.counter += 1

@@ -14,7 +14,7 @@ import time
 
 from compare import compare
 from model import World
-from sites import Finding, Refused
+from sites import Finding, Refused, expect
 from steps import STEPS, possible
 from steps_clients import finish_jobs
 from steps_nodes import try_each_leader
@@ -77,9 +77,11 @@ def take_steps(world, plan, run, verbose):
     for text in plan(world):
         began, name = time.monotonic(), name_of(text)
         run.steps.append(text)
+        world.refusals = set()
         try:
             STEPS[name].run(world, *possible(world, name)[text])
         except Refused as reason:
+            expect(any(words in str(reason) for words in world.refusals), "refused", reason)
             run.refused[len(run.steps) - 1] = reason
         world.site.settle()
         compare(world.site, world.promises)

@@ -4,7 +4,7 @@ import dataclasses
 import shutil
 
 from compare import read, records, some
-from model import Backup
+from model import TIER, Backup
 from sites import Refused, eventually, expect, millrace, offers, rows
 from steps import step, when
 from steps_clients import finish_jobs
@@ -32,6 +32,9 @@ def back_up(w, first, how):
     others = [n for n in site.nodes if n != first and how == "each"]
     folders = {n: folder / str(n) for n in (first, *others)}
     promises = copy.deepcopy(w.promises)
+    w.may_refuse("need backups of the other brokers",
+                 any(first not in p["isr"] for row in site.do("topic", "list", "--internal")
+                     for p in site.partitions(row["topic"])))
     folder.mkdir()
     said = millrace("backup", site.file(first), folders[first]).stdout
     if others:
@@ -143,6 +146,10 @@ def save(w):
 def restore_saved(w, node, how):
     """Unless it is refused, `newest` also brings the later records of tiered topics."""
     w.site.rest()
+    saved = w.saved.promises.topics
+    w.may_refuse("do not fit the backup's metadata", how == "newest" and any(
+        TIER in topic.settings and not topic.continues(saved.get(name))
+        for name, topic in [*w.topics.items(), *w.kept.items()]))
     before = {topic.number: topic for topic in w.topics.values()}
     rebuild(w, w.saved.nodes, {node: [vault(w)[0], *["--at", "now"] * (how == "exact")]})
     if w.backup:

@@ -43,6 +43,7 @@ def write(w, name):
 def transact(w, name, end):
     """The command line writes no transactions, so librdkafka does."""
     records = new_records(w, w.topics[name], atomic=True)
+    w.topics[name].transacted = w.number()
     producer = confluent_kafka.Producer({"bootstrap.servers": w.site.bootstrap(),
                                          "transactional.id": "writer", "log_level": 0})
     try:

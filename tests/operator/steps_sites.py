@@ -1,6 +1,7 @@
 """A second site. A mirror is named after its source."""
 import copy
 import functools
+import re
 
 from compare import compare, same
 from sites import Finding, Refused, Site, eventually, expect
@@ -36,6 +37,7 @@ def prepare(w):
     were finished out of turn come again."""
     compare(w.copy, w.promises, is_copy=True)
     for name, topic in w.topics.items():
+        w.may_refuse(f"[lost:{name}:", topic.shortened)
         if topic.queue:
             eventually(lambda: same(w.copy, "jobs", starts(w.copy, name), starts(w.site, name)))
             first = eventually(lambda: starts(w.site, name))
@@ -85,7 +87,7 @@ def promote(w):
 
 def take_over(w, lost_topics):
     w.copy.do("mirror", "failover", w.site.name, "-y")
-    w.lost_topics = {name: topic.number for name, topic in lost_topics.items()}
+    w.lost_topics = copy.deepcopy(lost_topics)
     turn(w)
     w.lost, w.copy = w.copy, None
 
@@ -127,23 +129,49 @@ def beside_a_copy(restore):
     return run
 
 
-def lacks_deletion(w, name):
-    """A copy that has missed records keeps those before them, though its source has none left."""
-    return any(there["first_offset"] > here["first_offset"]
-               for there, here in zip(w.site.partitions(name), w.copy.partitions(name)))
+def losses(w):
+    """What only the returning site has, by the names for --accept: what a failback has to name, and
+    what it may name. The model does not know whether a log begins with markers."""
+    certain, possible = set(), set()
+    for name in w.lost_topics.keys() & w.topics.keys():
+        was, topic = w.lost_topics[name], w.topics[name]
+        if was.number != topic.number:
+            certain.add(f"topics:{name}")
+            continue
+        first = [p["first_offset"] for p in w.site.partitions(name)]
+        if any(r.offset is not None and r.offset < first[r.partition]
+               for r in was.needed() if r.partition < len(first)):
+            certain.add(f"lost:{name}")
+        if any(p["first_offset"] < offset for p, offset in zip(w.copy.partitions(name), first)):
+            possible.add(f"lost:{name}")
+        if was.queue and not topic.queue:
+            possible.add(f"queues:workers-{name}:{name}")
+    return certain, certain | possible
 
 
 @step("sites", when(lambda w: w.lost and w.topics), 4)
 def fail_back(w):
-    """A mirror deletes no topic, so the operator repeats such deletions."""
+    """The operator accepts the losses that the model expects. A mirror deletes no topic, so the
+    operator repeats the deletions of the other site."""
     w.copy, w.lost = w.lost, None
     w.copy.start(*w.copy.nodes)
     w.copy.settle()
-    for name in (row["topic"] for row in w.copy.do("topic", "list") if not row["internal"]):
-        if (name not in w.topics or w.lost_topics.get(name) != w.topics[name].number
-                or lacks_deletion(w, name)):
-            remove(w.copy, name)
-    w.copy.do("mirror", "failback", w.site.name, "--source", w.site.bootstrap(), "-y")
+    command = ["mirror", "failback", w.site.name, "--source", w.site.bootstrap(), "-y"]
+    certain, possible = losses(w)
+    named = set()
+
+    def attempt():
+        try:
+            return str(w.copy.ask(*command, *["--accept", ",".join(named)] * bool(named)))
+        except Refused as reason:
+            named.update(possible.intersection(re.findall(r"--accept (\S+)\.$", str(reason), re.M)))
+            raise
+    said = eventually(attempt)
+    anew = {f"lost:{name}" for name in w.topics if f"Topic {name} is copied anew" in said}
+    expect(certain <= named | anew, "silence", f"a failback does not name {certain}: {said}")
+    for name in w.lost_topics.keys() - w.topics.keys():
+        expect(f"Topic {name} has no copy" in said, "silence", f"{name} stays, but: {said}")
+        remove(w.copy, name)
     users_copy(w)
 
 

@@ -62,10 +62,12 @@ def delete_by_mistake(w, name):
     remove(w.site, name)
     keep_deleted(w.site, 0)
     w.kept[name] = w.topics.pop(name)
+    w.kept[name].readers = set(w.promises.acls)
 
 
 @step("topics", lambda w: [(name,) for name in w.kept], 3, lingers=True)
 def undelete(w, name):
+    w.may_refuse("change the ACLs", w.promises.acls - w.kept[name].readers)
     w.site.ask("topic", "undelete", name, *["--replace"] * (name in w.topics))
     if name in w.topics:
         w.give_up_objects(w.topics[name])
@@ -75,7 +77,7 @@ def undelete(w, name):
 @step("topics", topics(lambda t: t.records and not t.compacted), 0.7, lingers=True)
 def empty(w, name):
     w.site.do("topic", "empty", name, "-y")
-    w.topics[name].records = []
+    w.topics[name].records, w.topics[name].shortened = [], w.number()
     w.give_up_objects(w.topics[name])
 
 
@@ -101,6 +103,7 @@ def compact(w, name):
 
 @step("tier", topics(lambda t: not t.tiered), 2, lingers=True)
 def tier_on(w, name):
+    w.may_refuse("No broker has reached the store yet", not w.site.stored())
     change(w, name, {TIER: "true"})
 
 
@@ -122,7 +125,7 @@ def tier_off(w, name):
         w.site.rest()
         starts = [p["first_offset"] for p in w.site.partitions(name)]
         topic.records = [r for r in topic.records if r.offset >= starts[r.partition]]
-        topic.thinned = False
+        topic.thinned, topic.shortened = False, w.number()
 
 
 @step("always", when(lambda w: True), 0)
