@@ -38,8 +38,8 @@ static int mirror_control_start(const struct services *parts, void **state)
     mutex_init(&m->lock);
     m->changes.thread = work_queue_new("mirror-changes", 1);
     m->looks.thread = work_queue_new("mirror-status", 1);
-    task_init(&m->changes.task, &m->parts);
-    task_init(&m->looks.task, &m->parts);
+    task_init(&m->changes.task, &m->parts, mirror_control_progress);
+    task_init(&m->looks.task, &m->parts, mirror_control_progress);
     return 0;
 }
 

@@ -1,7 +1,6 @@
 /* See progress.h. */
 #include "broker/features/mirror/progress.h"
 
-#include "broker/features/mirror/control.h"
 #include "broker/features/mirror/metadata/choice.h"
 
 struct place {
@@ -41,7 +40,7 @@ void progress_gather(struct mirror_task *task, const struct image_topic **topics
         if (!(*b)->fenced && (*b)->node_id != self)
             out->brokers[out->count++] = (struct question){.broker = (*b)->node_id, .in = &in};
     task_ask_peers(task, API_MIRROR_PROGRESS, out->brokers, out->count);
-    mirror_control_progress(task->parts->subsystems->mirror, &in, &task->arena, own);
+    task->own_progress(task->parts->subsystems->mirror, &in, &task->arena, own);
     out->brokers[out->count++] = (struct question){.broker = self, .out = own};
     FOR_EACH (q, out->brokers, out->count)
         answer_take(out, task->img, q);

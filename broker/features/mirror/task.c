@@ -18,9 +18,11 @@
 #define COMMANDS_AHEAD 500
 #define KIND_SHOWN     5
 
-void task_init(struct mirror_task *task, const struct services *parts)
+void task_init(struct mirror_task *task, const struct services *parts,
+               task_own_progress *own_progress)
 {
-    *task = (struct mirror_task){.parts = parts, .thread = parts->thread};
+    *task =
+        (struct mirror_task){.parts = parts, .own_progress = own_progress, .thread = parts->thread};
     sem_init(&task->answered, 0, 0);
 }
 

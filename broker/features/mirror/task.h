@@ -25,8 +25,13 @@ struct finding {
     int more;         /* of the same kind, which were left out */
 };
 
+/* Answers MirrorProgress for this node, as the other brokers answer it over the network. */
+typedef void task_own_progress(struct mirror_control *m, const struct mirror_progress_request *in,
+                               struct arena *arena, struct mirror_progress_response *out);
+
 struct mirror_task {
     const struct services *parts;
+    task_own_progress *own_progress;
     struct arena arena;
     struct image *img;
     const struct image_resource *mirror; /* of `img`, or one that is not created yet */
@@ -51,7 +56,8 @@ struct mirror_task {
     bool refused;
 };
 
-void task_init(struct mirror_task *task, const struct services *parts);
+void task_init(struct mirror_task *task, const struct services *parts,
+               task_own_progress *own_progress);
 /* It must have no connections: see task_cancel() and task_end(). */
 void task_deinit(struct mirror_task *task);
 /* Makes all its questions fail, now and later. Any thread but a network thread. */

@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include "broker/features/mirror/control.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/offsets.h"
 #include "broker/features/mirror/promotion/failover_points.h"
@@ -297,7 +298,7 @@ static void worker_start(struct mirror_workers *c, struct worker *w, const char 
 {
     w->workers = c;
     rest_init(&w->rest);
-    task_init(&w->task, c->parts);
+    task_init(&w->task, c->parts, mirror_control_progress);
     CHECK(thread_start(&w->thread, &BACKGROUND, name, run, c) == 0);
 }
 
