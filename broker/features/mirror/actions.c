@@ -3,6 +3,7 @@
 
 #include <ctype.h>
 
+#include "broker/features/mirror/changes.h"
 #include "broker/features/mirror/differences.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/ledger.h"
@@ -15,7 +16,6 @@
 #include "coord/image/image_tier.h"
 #include "coord/image/level.h"
 #include "coord/image/topic_name.h"
-#include "proto/base/order.h"
 #include "proto/text/names.h"
 
 #define VALUE_MAX    4000
@@ -108,21 +108,6 @@ static struct slice setting_stored(struct arena *arena, const struct alter_mirro
     return stored;
 }
 
-ORDER_BY(by_name, struct image_config, name)
-
-/* The resource must have room for one more. A null value removes the setting. */
-static void setting_put(struct image_resource *r, struct slice name, struct slice value)
-{
-    int count = 0;
-    FOR_EACH (it, r->configs, r->configs_count)
-        if (!slice_equal(it->name, name))
-            r->configs[count++] = *it;
-    if (!slice_is_null(value))
-        r->configs[count++] = (struct image_config){name, value};
-    r->configs_count = count;
-    qsort(r->configs, (size_t)count, sizeof(*r->configs), by_name);
-}
-
 /* Lets the task work with the mirror as it would be after the request. NULL after a problem. */
 static struct image_resource *suppose(struct action *a)
 {
@@ -142,32 +127,15 @@ static struct image_resource *suppose(struct action *a)
                          wrong);
             return NULL;
         }
-        setting_put(r, s->name, setting_stored(&task->arena, s));
+        mirror_setting_put(r, s->name, setting_stored(&task->arena, s));
     }
     if (in->source.size > 0 && in->source.size <= VALUE_MAX) {
-        setting_put(r, SLICE(MIRROR_SOURCE), in->source);
+        mirror_setting_put(r, SLICE(MIRROR_SOURCE), in->source);
     } else if (!task->exists || !slice_is_null(in->source)) {
         task_problem(task, "Name the source's brokers: --source HOST:PORT,...");
         return NULL;
     }
     return task_suppose(task, r) ? r : NULL;
-}
-
-static bool settings_submit(struct mirror_task *task, struct command_config_op *ops, int32_t count)
-{
-    struct buffer command = {0};
-    command_encode_alter_resource(
-        &command,
-        &(struct alter_resource){RESOURCE_MIRROR, task->name, .ops = ops, .ops_count = count});
-    task_submit(task, &command, "change mirror", task->name);
-    return task_wait(task);
-}
-
-bool mirror_set(struct mirror_task *task, const char *name, struct slice value)
-{
-    struct command_config_op op = {slice_from_text(name),
-                                   slice_is_null(value) ? CONFIG_DELETE : CONFIG_SET, value};
-    return slice_equal(mirror_setting(task->mirror, name), value) || settings_submit(task, &op, 1);
 }
 
 /* --- Actions --- */
@@ -184,21 +152,6 @@ static bool compare(struct action *a)
 {
     differences_tell(a->task, a->in);
     return true;
-}
-
-bool mirror_create(struct mirror_task *task, struct image_resource *mirror, struct slice cluster_id)
-{
-    struct buffer command = {0};
-    struct slice generation;
-    if (!generation_ask(task, &generation))
-        return false;
-    setting_put(mirror, SLICE(MIRROR_GENERATION), generation);
-    setting_put(mirror, SLICE(MIRROR_CLUSTER_ID), cluster_id);
-    ledger_clear(task);
-    command_encode_create_mirror(
-        &command, &(struct create_mirror){task->name, mirror->configs, mirror->configs_count});
-    task_submit(task, &command, "create mirror", task->name);
-    return task_wait(task) && task_refresh(task);
 }
 
 /* From CREATE_MIRROR on, problems are only reported. The controller tries again. */
@@ -247,7 +200,7 @@ static bool set(struct action *a)
         chooses ? task_try(task, SOURCE_ANY, API_METADATA, &all, "its topics") : NULL;
     if (m != NULL)
         check_patterns(task, m);
-    return settings_submit(task, ops, count) && schemas_after_set(task);
+    return mirror_settings_submit(task, ops, count) && schemas_after_set(task);
 }
 
 /* Keeps the topics that are in these states. Other ones are a problem if they were named, unless
@@ -560,18 +513,6 @@ static const struct {
                {"failover-consistent-dry-run", failover_consistent, EXISTS, false},
                {"failback-dry-run", failback, EITHER, false},
                {"reverse-dry-run", reverse, EITHER, false}};
-
-/* So that the client's next request finds the change on any broker. */
-void brokers_await(struct mirror_task *task)
-{
-    struct question *all = TASK_ARRAY(task, struct question, task->img->brokers_count);
-    struct await_image_request in = {task->img->index};
-    size_t count = 0;
-    FOR_EACH (b, task->img->brokers, task->img->brokers_count)
-        if (!(*b)->fenced)
-            all[count++] = (struct question){.broker = (*b)->node_id, .in = &in};
-    task_ask_peers(task, API_AWAIT_IMAGE, all, count);
-}
 
 static enum error_code run(struct action *a)
 {

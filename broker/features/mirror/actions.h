@@ -13,5 +13,3 @@ void status_run(struct mirror_task *task, const struct describe_mirrors_request 
 /* Reads the source of a mirror that does not exist yet, and says what a mirror would do. Returns
  * the source's topics, or NULL if it does not answer. */
 const struct metadata_response *check_source(struct mirror_task *task);
-/* Names each part of the patterns for topics and groups that matches nothing at the source. */
-void check_patterns(struct mirror_task *task, const struct metadata_response *m);

@@ -25,6 +25,11 @@ int16_t topics_replicas(const struct mirror_task *task, const struct metadata_to
  * copied. */
 bool topics_copy(struct mirror_task *task, const struct metadata_response *m);
 
+/* --- patterns.c --- */
+
+/* Names each part of the patterns for topics and groups that matches nothing at the source. */
+void check_patterns(struct mirror_task *task, const struct metadata_response *m);
+
 /* --- settings.c --- */
 
 /* The source's settings of these topics, in their order. An item is NULL after a problem. */

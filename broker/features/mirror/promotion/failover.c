@@ -1,4 +1,5 @@
 /* A failover: the copy says what it gives up, and takes writes. It never asks the source. */
+#include "broker/features/mirror/changes.h"
 #include "broker/features/mirror/metadata/queue_marks.h"
 #include "broker/features/mirror/metadata/queue_starts.h"
 #include "broker/features/mirror/progress.h"

@@ -1,5 +1,6 @@
 /* A restore begins a new generation of a cluster. A mirror's connections refuse another generation
  * than the stored one (records/source.c), so neither records nor rights go back by themselves. */
+#include "broker/features/mirror/changes.h"
 #include "broker/features/mirror/promotion/cuts.h"
 #include "broker/features/mirror/promotion/sites.h"
 #include "broker/features/mirror/schemas/follow.h"

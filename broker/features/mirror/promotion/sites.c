@@ -3,7 +3,7 @@
 
 #include <unistd.h>
 
-#include "broker/features/mirror/actions.h"
+#include "broker/features/mirror/changes.h"
 #include "broker/features/mirror/differences.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/ledger.h"

@@ -50,12 +50,8 @@ void generation_adopt(struct mirror_task *task);
 /* Says what the copy has more than its restored source, and lets it follow. */
 bool restored_follow(struct mirror_task *task, bool dry);
 
-/* --- actions.c --- */
+/* --- creation.c --- */
 
 /* Creates the mirror, for a source with this id. */
 bool mirror_create(struct mirror_task *task, struct image_resource *mirror,
                    struct slice cluster_id);
-/* Changes one setting, and waits. A null value removes it. */
-bool mirror_set(struct mirror_task *task, const char *name, struct slice value);
-/* Waits until the other brokers have the task's image. */
-void brokers_await(struct mirror_task *task);

@@ -1,6 +1,7 @@
 /* See way_back.h. */
 #include "broker/features/mirror/promotion/way_back.h"
 
+#include "broker/features/mirror/changes.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/ledger.h"
 #include "broker/features/mirror/metadata/offsets.h"
