@@ -9,7 +9,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "coord/image/image_resources.h"
+#include "coord/image/image_tier.h"
+#include "coord/image/restore_marks.h"
 #include "proto/base/logging.h"
+#include "proto/base/time_text.h"
 
 static int refuse_node(const char *dir, int32_t owner, int32_t self)
 {
@@ -122,4 +126,51 @@ int folders_check(const struct config *c, char *const *dirs, int count, char clu
     if (!any)
         cluster_id[0] = '\0';
     return 0;
+}
+
+static long long restored_number(const struct image *img, struct slice name)
+{
+    char text[24];
+    struct slice value = image_resource_config(img, RESOURCE_TIER, TIER_RESOURCE, name);
+    snprintf(text, sizeof(text), SLICE_FMT, SLICE_ARG(value));
+    return strtoll(text, NULL, 10);
+}
+
+/* The file goes once it fits, because a later recovery may bring other metadata. */
+static int origin_check(const char *dir, const struct image *img)
+{
+    char path[PATH_MAX], text[FOLDER_ORIGIN_SIZE] = "", own[32], right[32] = "none", *plan;
+    snprintf(path, sizeof(path), "%s/" FOLDER_ORIGIN, dir);
+    FILE *file = fopen(path, "re");
+    if (file == NULL)
+        return 0;
+    (void)!fgets(text, sizeof(text), file);
+    fclose(file);
+    long long own_ms = strtoll(text, &plan, 10);
+    long long right_ms = restored_number(img, SLICE(RESTORED_FROM_MS));
+    if (own_ms == right_ms &&
+        strtoll(plan, NULL, 10) == restored_number(img, SLICE(RESTORED_PLAN))) {
+        unlink(path);
+        return 0;
+    }
+    time_text(own_ms, own);
+    if (right_ms > 0)
+        time_text(right_ms, right);
+    LOG_ERROR("this node was restored from another backup than the metadata, or with other options",
+              "dir=%s backup=%s right=%s way_out=\"empty this node's folders, and restore it with "
+              "the command of the first node\"",
+              dir, own, right);
+    return -EINVAL;
+}
+
+int folders_check_origin(const struct config *c, const struct image *img)
+{
+    int err = 0;
+    struct slice rest = slice_from_text(config_text(c, CONFIG_LOG_DIRS)), name;
+    while (err == 0 && slice_next(&rest, ',', &name)) {
+        char *dir = slice_to_text(name);
+        err = origin_check(dir, img);
+        free(dir);
+    }
+    return err;
 }

@@ -8,8 +8,14 @@
 #include "broker/core/config/config.h"
 #include "replication/replicas.h"
 
+struct image;
+
 /* A log folder has this file while `millrace restore` fills it. */
 #define FOLDER_RESTORING "restore-unfinished"
+/* A node that was restored beside another one has this file until it has joined that. It has
+ * RESTORED_FROM_MS and RESTORED_PLAN (coord/image/restore_marks.h). */
+#define FOLDER_ORIGIN      "restored-from"
+#define FOLDER_ORIGIN_SIZE 48
 
 /* Returns the full path, because clients and tools name a log folder by it. Takes over `path`. */
 char *folders_full_path(char *path);
@@ -27,3 +33,7 @@ int folders_tell_apart(char **dirs, int *count) MUST_CHECK;
  * cluster of the folders, or "" if all are new. A folder that cannot be read is skipped. */
 int folders_check(const struct config *c, char *const *dirs, int count,
                   char cluster_id[64]) MUST_CHECK;
+
+/* Checks that restored logs come from the same restore as the metadata. Returns -EINVAL after
+ * logging the reason. It waits for the disks. */
+int folders_check_origin(const struct config *c, const struct image *img) MUST_CHECK;

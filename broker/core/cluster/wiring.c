@@ -7,6 +7,7 @@
 #include "broker/core/cluster/cordoning.h"
 #include "broker/core/cluster/departures.h"
 #include "broker/core/cluster/failures.h"
+#include "broker/core/cluster/folders.h"
 #include "broker/core/cluster/handover.h"
 #include "broker/core/cluster/leftovers.h"
 #include "broker/core/cluster/log_reports.h"
@@ -367,6 +368,8 @@ static void cluster_require_same(struct wiring *w, const struct image *img)
     if (w->cluster_checked)
         return;
     w->cluster_checked = true;
+    if (folders_check_origin(w->parts.config, img) != 0)
+        _exit(EXIT_FAILURE);
     if (replicas_are_of(w->parts.replicas, img->cluster_id))
         return;
     LOG_ERROR("stopping, nothing in that folder was touched: name the right one in log.dirs; after "
