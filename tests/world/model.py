@@ -77,6 +77,11 @@ def recount(folder: Path) -> None:
     LIBRARY.world_recount(bytes(folder))
 
 
+def await_sync(host: int, timeout_s: float) -> None:
+    """Returns when a disk of this host has just begun a sync."""
+    LIBRARY.world_await_sync(host, ctypes.c_int64(MODEL.now_ns + int(timeout_s * SECOND)))
+
+
 def stand_still(real_s: float) -> None:
     """Waits in real time, during which nothing happens in the world."""
     LIBRARY.world_stand_still(ctypes.c_int64(int(real_s * SECOND)))

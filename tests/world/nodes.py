@@ -1,4 +1,5 @@
 """The nodes of a seed's cluster: their files, their processes, and the operator's commands."""
+import functools
 import itertools
 import random
 import threading
@@ -51,7 +52,8 @@ class Node:
 
     def __init__(self, number: int, plan: Plan, programs: Programs, story: Story) -> None:
         self.id, self.plan, self.programs, self.story = number, plan, programs, story
-        self.program = programs.released if number in plan.released else programs.today
+        is_old = plan.released and number <= plan.nodes
+        self.program = programs.released if is_old else programs.today
         self.host, self.log = MODEL.hosts[number], ROOT / f"{number}.log"
         self.folders = [model.disk_folder(number, disk) for disk in range(plan.disks)]
         self.rng = random.Random(f"{plan.seed} node {number}")
@@ -91,7 +93,7 @@ class Node:
             self.programs.variables)
         process.pause(self.is_paused)
         self.programs.on_start(self.id, process.pid)
-        in_thread(self.story, lambda: self._watch(process, self._refusals()))
+        in_thread(self.story, functools.partial(self._watch, process, self._refusals()))
 
     def _refusals(self) -> int:
         return sum(disk.refusals for disk in self.host.disks)

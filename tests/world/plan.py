@@ -19,7 +19,8 @@ MILD = ("slow", "far", "clock")
 PASSING = (*DOWN, "pause", *DISKS, *LINKS, *MILD)
 HARMS = (*PASSING, *DAMAGE)
 PLAIN = (*DOWN, "pause", "isolate")
-TASKS = ("restart", "elect", "move", "move-disk", "add", "drain", "replace", "burst", "upgrade")
+TASKS = ("restart", "elect", "move", "move-disk", "add", "drain", "replace", "burst")
+UPGRADES = ("upgrade-some", "upgrade")
 
 SETTINGS: dict[str, tuple[object, ...]] = {  # the first value is the usual one
     "num.network.threads": (2, 1, 3),
@@ -46,6 +47,10 @@ class Step(NamedTuple):
     choice: float = 0  # from 0 to 1; decides the details, such as how slow
     number: int = 0
 
+    @property
+    def follows_write(self) -> bool:
+        return int(self.choice * 10**6) % 3 == 0
+
 
 class Act(NamedTuple):
     """Its steps overlap. The next act begins when the cluster has recovered."""
@@ -65,7 +70,7 @@ class Plan:
     cold_one_in: int
     window_bytes: int
     settings: dict[str, object]
-    released: tuple[int, ...]  # the nodes that begin with the last release
+    released: tuple[int, ...]  # if any, all begin with the last release, and these keep it longest
     clients: ClientPlan
     acts: tuple[Act, ...]
 
@@ -95,7 +100,7 @@ class Drawing:
         return self.rng.choice([kind for kind in among if kind in self.harms])
 
     def task(self) -> str:
-        return self.rng.choice(TASKS[:-1])
+        return self.rng.choice(TASKS)
 
     def lone(self) -> list[Step]:
         """One harm, for long enough to see what it costs and who reports it."""
@@ -111,8 +116,9 @@ class Drawing:
 
     def blackout(self) -> list[Step]:
         """All nodes go down within a moment, and some again while they recover."""
-        uniform, spread_s = self.rng.uniform, self.rng.choice([0, 0.02, 2])
-        steps = [self.step(self.harm(("power", "kill")), role, uniform(0, spread_s),
+        uniform, spread_s = self.rng.uniform, self.rng.choice([0, 0, 0.02, 2])
+        kinds = self.rng.choice([("power",), ("power", "kill")])
+        steps = [self.step(self.harm(kinds), role, uniform(0, spread_s),
                            spread_s + uniform(0.1, 2)) for role in range(5)]
         return steps + [step._replace(at_s=round(step.at_s + step.lasts_s + uniform(0, 1) ** 3, 3))
                         for step in self.rng.sample(steps, self.rng.randint(0, 2))]
@@ -177,7 +183,8 @@ def _draw_acts(rng: random.Random, has_released: bool, min_isr: int,
     acts = [Drawing(rng, harms).act() for _ in range(ACTS - has_released)]
     if has_released:  # it cannot be mended, so it meets only the harms that it handles well
         before = Drawing(rng, PLAIN)
-        acts[:0] = [before.act(), Act("upgrade", (before.step("upgrade", 0, 0),), rng.random())]
+        some, rest = (Act(kind, (before.step(kind, 0, 0),), 0) for kind in UPGRADES)
+        acts[:0] = [some, before.act(), rest]
     for kinds in ("clock",), ("power",) if has_write_caching else ("eio",):
         acts = [_one_at_most(act, kinds) for act in acts]
     numbers = iter(range(1, 1000))
@@ -200,7 +207,7 @@ def draw(seed: int) -> Plan:
     return Plan(
         seed=seed, nodes=nodes, voters=5 if nodes == 5 and rng.random() < 0.5 else 3,
         disks=rng.choice([1, 1, 2, 3]),
-        hardware=rng.choice(["nvme", "nvme", "cloud", "cloud", "cloud125", "sites"]),
+        hardware=rng.choice(["nvme", "nvme", "cloud", "cloud125", "spinning", "sites"]),
         preempts_one_in=rng.choice([16, 64, 256]), cold_one_in=rng.choice([0, 0, 4, 32]),
         window_bytes=rng.choice([4 << 20, 4 << 20, 128 << 10]),
         settings=settings | ({"log.scrub.interval.ms": 3000} if has_rot else {}),

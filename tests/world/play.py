@@ -1,6 +1,7 @@
 """Plays one seed. `enter` starts this with the options as JSON, and it prints its result so."""
 import gc
 import hashlib
+import itertools
 import json
 import os
 import random
@@ -15,6 +16,7 @@ import judge
 import model
 import truth
 from clients import Clients
+from hardware import HARDWARE
 from harms import Harms, thin_bytes_per_s
 from nodes import BROKER_PORT, IDS, Cluster, Node, Programs, in_thread
 from plan import EVERYBODY, HARMS, WHILE_WORK_LASTS, Act, Plan, Step, draw
@@ -25,6 +27,7 @@ from watch import Watch, until
 FORMED_S = 30
 WHOLE_S = 120  # the third demotion in a row lasts 20 s, and the fifth 80 s
 WARM_UP_S = 1.0
+AIM_S = 0.05
 CATCH_UP_S = 15  # beside the time that a thin link needs for the bytes
 
 
@@ -67,37 +70,57 @@ class Play:
 
     def _play(self, act: Act) -> None:
         """The controller comes first more often than by chance."""
+        if act.name == "lone":  # so that all that is reported comes from its harm
+            truth.await_ready(self.cluster)
         rng = random.Random(act.choice)
         order = rng.sample(self.cluster.members, len(self.cluster.members))
         if rng.random() < 0.3:
             order.sort(key=lambda node: node != self.watch.latest.controller)
         self.story.tell(f"act \"{act.name}\"; the controller is {self.watch.latest.controller}")
-        work_done = threading.Event()
+        began_at, work_done = time.monotonic(), threading.Event()
         tasks, harms = [], []
-        for step in act.steps:
-            roles = range(len(order)) if step.role == EVERYBODY else [step.role]
-            for role in roles if act.name != "blackout" or step.role < len(order) else []:
-                node, other = (self.cluster.nodes[order[r % len(order)]] for r in (role, role + 1))
-                if step.kind in HARMS:
-                    harms.append(self._in_thread(self._harm, act, step, node, other, work_done))
-                else:
-                    tasks.append(self._in_thread(self._task, step, node))
+        for at_s, together in itertools.groupby(act.steps, lambda step: step.at_s):
+            steps = list(together)
+            time.sleep(max(0, began_at + at_s - time.monotonic()))
+            self._aim(order[steps[0].role % len(order)], steps[0])
+            for step in steps:
+                for node, other in self._cast(act, step, order):
+                    if step.kind in HARMS:
+                        harms.append(self._in_thread(self._harm, act, step, node, other, work_done))
+                    else:
+                        tasks.append(self._in_thread(self.operator.do, step.kind, node))
         for thread in tasks:
             thread.join()
         work_done.set()
         for thread in harms:
             thread.join()
 
+    def _aim(self, node: int, step: Step) -> None:
+        """Most of the time a node is idle. So most steps wait for a moment at which much is at
+        stake: a write was just acknowledged, or one of the node's syncs is under way."""
+        if step.follows_write:
+            writes, known = self.clients.writes, len(self.clients.writes)
+            until(lambda: any(write.acks != 1 for write in writes[known:]), 4 * AIM_S, 0.0005)
+            return
+        rng = random.Random(step.choice)
+        for _ in range(rng.choice([0, 1, 1, 2, 5])):
+            model.await_sync(node, AIM_S)
+        hardware = HARDWARE[self.plan.hardware]
+        time.sleep(rng.uniform(0, hardware.sync_ms + rng.choice([0, 0, hardware.trip_ms])) / 1000)
+
+    def _cast(self, act: Act, step: Step, order: list[int]) -> list[tuple[Node, Node]]:
+        """Returns the nodes of a step, each with the other end of a link."""
+        if act.name == "blackout" and step.role >= len(order):
+            return []
+        nodes = [self.cluster.nodes[number] for number in order]
+        return [(nodes[role % len(nodes)], nodes[(role + 1) % len(nodes)])
+                for role in (range(len(nodes)) if step.role == EVERYBODY else [step.role])]
+
     def _in_thread(self, work: Any, *arguments: object) -> threading.Thread:
         return in_thread(self.story, lambda: work(*arguments))
 
-    def _task(self, step: Step, node: Node) -> None:
-        time.sleep(step.at_s)
-        self.operator.do(step.kind, node)
-
     def _harm(self, act: Act, step: Step, node: Node, other: Node,
               work_done: threading.Event) -> None:
-        time.sleep(step.at_s)
         if node.id not in self.cluster.members:
             return
         with self.harms.doing(step.kind, node, other.id, step.choice) as harm:

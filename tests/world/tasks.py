@@ -28,7 +28,8 @@ class Operator:
     def do(self, kind: str, node: Node) -> None:
         work = {"restart": self.restart, "elect": self.elect, "move": self.move,
                 "move-disk": self.move_disk, "add": self.add, "drain": self.drain,
-                "replace": self.replace, "burst": self.burst, "upgrade": self.upgrade}[kind]
+                "replace": self.replace, "burst": self.burst, "upgrade": self.upgrade,
+                "upgrade-some": self.upgrade_some}[kind]
         try:
             work(node)
         except GaveUp:
@@ -126,10 +127,16 @@ class Operator:
         self.story.tell(f"{BURST_BYTES >> 20} MiB are written")
         self.clients.burst(BURST_BYTES)
 
-    def upgrade(self, node: Node) -> None:
-        for each in list(self.cluster.nodes.values()):
-            if each.program != self.cluster.programs.today and each.id in self.cluster.members:
-                each.program = self.cluster.programs.today
-                self.restart(each)
+    def _upgrade_all_but(self, kept: tuple[int, ...]) -> None:
+        for node in [self.cluster.nodes[n] for n in self.cluster.members if n not in kept]:
+            if node.program != self.cluster.programs.today:
+                node.program = self.cluster.programs.today
+                self.restart(node)
                 until(self.watch.is_whole, WORK_S)
+
+    def upgrade_some(self, node: Node) -> None:
+        self._upgrade_all_but(self.plan.released)
+
+    def upgrade(self, node: Node) -> None:
+        self._upgrade_all_but(())
         self.command("cluster", "upgrade", "--yes")

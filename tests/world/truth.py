@@ -52,6 +52,15 @@ def check_reported(cluster: Cluster, harm: Harm) -> None:
                                f"beside the harm {harm.kind} of node {harm.node}:\n{outcome.text}")
 
 
+def await_ready(cluster: Cluster) -> None:
+    """The cluster is whole, and no harm is left. A demotion may still have to end."""
+    def waiting() -> list[int]:
+        return [node for node in cluster.members if probe(node, "readyz") != 200]
+
+    if not until(lambda: not waiting(), FORGOTTEN_S):
+        cluster.story.find("truth", f"all is well, but the nodes {waiting()} are not ready")
+
+
 def check_all_well(cluster: Cluster) -> None:
     """The cluster is whole, and no harm is left."""
     said: list[str] = []
@@ -61,12 +70,11 @@ def check_all_well(cluster: Cluster) -> None:
         said.append(f"`millrace {' '.join(words)}` has status {outcome.status}:\n{outcome.text}")
         return outcome.status == 0
 
-    def is_ready(node: int) -> bool:
-        said.append(f"node {node} is not ready")
-        return probe(node, "readyz") == 200
-
-    if not until(lambda: all(map(is_ready, cluster.members)) and is_content("cluster", "status")
-                 and is_content("doctor"), FORGOTTEN_S, 2.5):
+    await_ready(cluster)
+    if not until(lambda: is_content("cluster", "status") and is_content("doctor"),
+                 FORGOTTEN_S, 2.5):
         cluster.story.find("truth", f"all is well, but {said[-1]}")
-    if not is_content("cluster", "verify"):
+    # The balancer may be moving a replica, which cannot be compared before it has everything.
+    if not until(lambda: is_content("cluster", "verify") or " 0 different" not in said[-1],
+                 FORGOTTEN_S) or "has status 0" not in said[-1]:
         cluster.story.find("replicas-differ", said[-1])

@@ -12,6 +12,7 @@
 
 #define OPERATION_BYTES (256 << 10)
 #define BURST_NS        (SECOND_NS / 10) /* so much of an unused budget is kept */
+#define SYNC_OF(host)   ((void *)(uintptr_t)(16 + (host)))
 #define HANG_LOOK_NS    (20 * MS_NS)
 
 struct disk *disk_at(const char *path)
@@ -118,6 +119,7 @@ int disk_sync(struct file *file, bool is_folder)
     disk->failing_syncs -= fails;
     disk->refusals += fails;
     disk->syncs++;
+    turn_wake_all(0, SYNC_OF(file->host));
     turn_wait(NULL, disk_write_back(file));
     disk_await(disk, HANGS_IN_SYNCS);
     changes_note(disk,
@@ -126,6 +128,12 @@ int disk_sync(struct file *file, bool is_folder)
                                  .position = covered},
                  NULL, NULL);
     return fails ? -EIO : 0;
+}
+
+/* For the driver. Returns when a sync of this host has just begun, or at that time. */
+void world_await_sync(int host, int64_t until_ns)
+{
+    turn_wait(SYNC_OF(host), until_ns);
 }
 
 static int count_file(const char *path, const struct stat64 *st, int kind, struct FTW *where)

@@ -8,6 +8,8 @@
 #include "tests/world/machine/disk.h"
 #include "tests/world/machine/turns.h"
 
+#define CACHED_NS (100 * MS_NS) /* a file stays in the page cache at least so long */
+
 /* Returns the file of a descriptor, also if fopen() or opendir() has made it. */
 static struct file *file_of(int fd, struct stat64 *st)
 {
@@ -77,11 +79,21 @@ ssize_t pwrite64(int fd, const void *bytes, size_t size, off64_t position)
 }
 ALSO_NAMED(pwrite, pwrite64);
 
-/* Files in memory are always cached. So the model says which reads would have to wait. */
+/* Files in memory are always cached. So the model decides now and then whether a file has left the
+ * page cache. As in Linux, a read that misses starts to load it. */
+static bool is_cached(struct file *file)
+{
+    const struct disk *disk = disk_of(file);
+    int64_t now_ns = shared->model.now_ns;
+    if (now_ns >= file->cached_at_ns + CACHED_NS)
+        file->cached_at_ns = now_ns + (chance_one_in(disk->cold_one_in) ? disk->sync_ns : 0);
+    return now_ns >= file->cached_at_ns;
+}
+
 ssize_t preadv64v2(int fd, const struct iovec *parts, int count, off64_t position, int flags)
 {
-    const struct file *file = descriptor_of(fd)->file;
-    if (file != NULL && (flags & RWF_NOWAIT) && chance_one_in(disk_of(file)->cold_one_in))
+    struct file *file = descriptor_of(fd)->file;
+    if (file != NULL && (flags & RWF_NOWAIT) && !is_cached(file))
         return with_errno(-EAGAIN);
     return REAL(preadv64v2)(fd, parts, count, position, file != NULL ? flags & ~RWF_NOWAIT : flags);
 }

@@ -23,7 +23,7 @@ struct disk {
     int64_t operations_until_ns, bytes_until_ns; /* the budgets are spent up to these times */
     int64_t hangs;                               /* enum hang */
     int64_t failing_syncs;                       /* so many of the next syncs of files fail */
-    int64_t cold_one_in;                         /* one read of so many misses the page cache */
+    int64_t cold_one_in;                         /* one look of so many finds a file uncached */
     int64_t capacity_bytes, used_bytes;
     int64_t notes_changes, changes_bytes; /* see changes.h */
     int64_t syncs, bytes, refusals;       /* counts; refusals are ENOSPC and EIO */

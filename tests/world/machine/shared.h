@@ -90,7 +90,7 @@ struct file {
     uint64_t inode; /* 0: the entry is free */
     int host, disk, more_names;
     bool is_removed;
-    int64_t allocated_bytes, modified_ns, dirty_pages, last_dirty_page;
+    int64_t allocated_bytes, modified_ns, cached_at_ns, dirty_pages, last_dirty_page;
 };
 
 struct shared {
