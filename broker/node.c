@@ -34,6 +34,7 @@
 #include "proto/base/budget.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/mutant_world.h"
 #include "proto/base/rng.h"
 #include "proto/base/work_queue.h"
 
@@ -582,7 +583,7 @@ void node_stop(struct node *n)
     subsystems_stop(&n->subsystems, STOP_DRAIN);
     /* A follower whose broker died leaves the ISR after one session timeout, so twice that time is
      * enough to wait for it. */
-    if (has_successor(n))
+    if (has_successor(n) && !MUTANT(MUTANT_STOP_WITHOUT_HANDOVER))
         handover_begin(&n->self, n->replicas,
                        2 * config_number(&n->config, CONFIG_SESSION_TIMEOUT_MS));
     /* This comes before the controller and other brokers learn that this node is shutting down. */

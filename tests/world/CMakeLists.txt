@@ -1,8 +1,25 @@
+# The program with the mutants of selftests/test_mutants.py. Only their files are compiled again.
+set(MUTATED replication/journal/journal.c replication/partition/partition.c)
+list(TRANSFORM MUTATED PREPEND ${CMAKE_SOURCE_DIR}/)
+foreach(source ${BROKER_SOURCES})
+  file(STRINGS ${source} found REGEX "mutant_world")
+  if(found)
+    list(APPEND MUTATED ${source})
+  endif()
+endforeach()
+add_executable(millrace_mutants mutants.c ${CMAKE_SOURCE_DIR}/cli/main.c ${MUTATED})
+target_compile_definitions(millrace_mutants PRIVATE MILLRACE_MUTANTS)
+target_link_libraries(millrace_mutants PRIVATE mr_cli)
+add_dependencies(millrace_mutants generated)
+
 add_test(NAME world_clients_checks COMMAND ${Python3_EXECUTABLE} -B -m clients.selftest
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
-add_test(NAME world_selftests COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/selftests/run -q)
-set_tests_properties(world_clients_checks world_selftests PROPERTIES
-  LABELS world
-  TIMEOUT 900
-  SKIP_RETURN_CODE 77
-  ENVIRONMENT "MILLRACE=$<TARGET_FILE:millrace>;MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients")
+set(HERE ${CMAKE_CURRENT_SOURCE_DIR})
+add_test(NAME world_selftests COMMAND ${HERE}/selftests/run -q --ignore test_mutants.py)
+add_test(NAME world_mutants COMMAND ${HERE}/selftests/run -q test_mutants.py)
+add_test(NAME world_twice COMMAND ${HERE}/run 1-4 --twice)
+add_test(NAME world_seeds COMMAND ${HERE}/run 5-60)
+set(VARIABLES MILLRACE=$<TARGET_FILE:millrace> MILLRACE_MUTANTS=$<TARGET_FILE:millrace_mutants>
+              MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients)
+set_tests_properties(world_clients_checks world_selftests world_mutants world_twice world_seeds
+  PROPERTIES LABELS world TIMEOUT 1800 SKIP_RETURN_CODE 77 ENVIRONMENT "${VARIABLES}")

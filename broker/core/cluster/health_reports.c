@@ -7,6 +7,7 @@
 #include "broker/core/cluster/replica_throttle.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/mutant_world.h"
 #include "replication/folder_health.h"
 
 #define PROBE_MS 200
@@ -123,6 +124,8 @@ void health_reports_send(struct health_reports *h, struct arena *arena,
     in->folders = broker_hello_folder_array(arena, in->folders_count);
     for (int i = 0; i < in->folders_count; i++) {
         struct folder_health f = replicas_folder_health(h->parts->replicas, i);
+        if (MUTANT(MUTANT_STALL_UNREPORTED))
+            f.stalled_ms = 0;
         in->folders[i] = (struct broker_hello_folder){.path = slice_from_text(f.path),
                                                       .stalled_ms = f.stalled_ms,
                                                       .sync_us = f.sync_us,
@@ -136,7 +139,8 @@ void health_reports_send(struct health_reports *h, struct arena *arena,
     in->listed_folders = (int64_t)h->advice.folders;
     in->listed_partitions = arena_copy(arena, buffer_slice(&list));
     buffer_deinit(&list);
-    pings_report(h->pings, arena, in);
+    if (!MUTANT(MUTANT_PINGS_UNREPORTED))
+        pings_report(h->pings, arena, in);
 }
 
 bool health_reports_take(struct health_reports *h, const struct broker_hello_response *r)

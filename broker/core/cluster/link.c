@@ -16,6 +16,7 @@
 #include "coord/image/level.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/mutant_world.h"
 #include "proto/messages.h"
 #include "proto/text/address.h"
 
@@ -155,7 +156,8 @@ static void hello_accepted(struct link *l, const struct broker_hello_response *r
     bool was_fenced = atomic_exchange(&self->fenced, r->fenced);
     /* The lease starts when the hello was sent, because the controller cannot have received it
      * earlier. */
-    atomic_store(&self->lease_end_ms, l->hello_sent_ms + r->lease_ms);
+    atomic_store(&self->lease_end_ms,
+                 MUTANT(MUTANT_LEASE_NEVER_ENDS) ? INT64_MAX : l->hello_sent_ms + r->lease_ms);
     read_lease_heard(l->reads);
     if (was_fenced != r->fenced)
         LOG_INFO(r->fenced ? "this broker is fenced" : "this broker is unfenced",

@@ -26,6 +26,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
+#include "proto/base/mutant_world.h"
 #include "replication/recovering.h"
 #include "replication/upkeep/shelf.h"
 
@@ -649,6 +650,8 @@ bool wiring_left_lately(struct wiring *w, int32_t node_id)
 
 void wiring_propose_isr(struct wiring *w, const struct isr_proposal *isr)
 {
+    if (MUTANT(MUTANT_ISR_NEVER_GROWS) && isr->expands)
+        return;
     struct proposal *p = mem_zalloc(sizeof(*p));
     *p = (struct proposal){.message.run = proposal_run, .wiring = w, .isr = *isr};
     if (!inbox_post(&w->inbox, &p->message))

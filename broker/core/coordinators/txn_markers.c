@@ -14,6 +14,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/map.h"
+#include "proto/base/mutant_world.h"
 
 #define MARKERS_VERSION 2
 #define ANSWER_MS       15000
@@ -331,7 +332,7 @@ static void marker_fill(const struct txn_markers *ms, const struct image *img,
     struct txn_marker marker = txn_marker(t);
     out->producer_id = t->producer_id;
     out->producer_epoch = marker.epoch;
-    out->transaction_result = t->state == TXN_PREPARE_COMMIT;
+    out->transaction_result = t->state == TXN_PREPARE_COMMIT || MUTANT(MUTANT_MARKERS_ALL_COMMIT);
     out->coordinator_epoch = level_of(img) < LEVEL_TXN_ATTEMPTS
                                  ? e->slot_epoch
                                  : marker_epoch(&ms->epochs, image_slot_of(t->id), e->slot_epoch);

@@ -18,6 +18,7 @@
 #include "coord/quorum/hosts.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/mutant_world.h"
 #include "proto/base/wakeup.h"
 #include "proto/client/exchange.h"
 
@@ -558,7 +559,8 @@ static int receive(struct client *c, uint8_t *out, size_t size, size_t *got)
     ssize_t n = read_ahead_recv(&c->ahead, c->fd, out, size);
     if (n > 0) {
         c->complained = false;
-        c->moved_ms = clock_monotonic_ms();
+        if (!MUTANT(MUTANT_TIMEOUT_BY_SIZE))
+            c->moved_ms = clock_monotonic_ms();
         *got += (size_t)n;
         return 1;
     }

@@ -13,6 +13,7 @@
 #include "coord/image/image_deleted.h"
 #include "coord/image/topic_rules.h"
 #include "proto/base/clock.h"
+#include "proto/base/mutant_world.h"
 #include "replication/reads.h"
 
 #define ACKS_NONE      0
@@ -113,7 +114,7 @@ static enum error_code append_to(struct request *req, struct replica *r, struct 
                                   ? guard->header->max_timestamp
                                   : result.log_append_time_ms;
     out->log_start_offset = result.log_start_offset;
-    if (acks == ACKS_ALL)
+    if (acks == ACKS_ALL && !MUTANT(MUTANT_ACKS_ALL_UNAWAITED))
         request_await_watermark(req, r, &result, &out->error_code);
     return ERR_NONE;
 }
@@ -195,7 +196,7 @@ static void check(struct request *req, struct replica *r, size_t inflated_max,
     check_at(req, c->rules.log_append_time ? self_wall_ms(self) : clock_wall_ms(), scratch, c);
     /* Producers give up after this error, so one wrong clock must not cause it. The majority's time
      * comes second, because it is late by a heartbeat when all clocks are corrected at once. */
-    if (c->err == ERR_INVALID_TIMESTAMP)
+    if (c->err == ERR_INVALID_TIMESTAMP && !MUTANT(MUTANT_OWN_CLOCK_REFUSES))
         check_at(req, self_wall_ms(self), scratch, c);
 }
 

@@ -12,6 +12,7 @@
 #include "coord/quorum/quorum.h"
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
+#include "proto/base/mutant_world.h"
 #include "replication/replicas.h"
 
 #define STUCK_MS 30000
@@ -162,7 +163,7 @@ static const char *why_not_ready(struct probes *p)
                    (img != NULL && is_in_sync(img, self->id));
     const char *demoted = why_demoted(p, img);
     image_unref(img);
-    if (demoted != NULL)
+    if (demoted != NULL && !MUTANT(MUTANT_READY_WHILE_DEMOTED))
         return demoted;
     return p->caught_up ? why_not_linked(p) : "Replicas of this broker are not in sync yet.\n";
 }
