@@ -5,16 +5,19 @@ A stub stands for the binary where only the configuration matters; $MILLRACE is 
 """
 import contextlib
 import os
+import pathlib
 import random
 import socket
 import stat
 import subprocess
 import sys
 import tempfile
-import time
 import unittest
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+sys.path.append(f"{ROOT}/tests/lib")
+from waiting import until  # noqa: E402
+
 ENTRYPOINT = os.path.join(ROOT, "deploy", "docker-entrypoint")
 HEALTHCHECK = os.path.join(ROOT, "deploy", "docker-healthcheck")
 BINARY = os.environ.get("MILLRACE", "")
@@ -62,6 +65,30 @@ class Container(unittest.TestCase):
         self.assertEqual(done.returncode, 0, done.stderr)
         lines = [line for line in done.stdout.splitlines() if "=" in line and line[0] != "#"]
         return dict(line.split("=", 1) for line in lines if not line.startswith("run:"))
+
+    def health(self):
+        return subprocess.run([HEALTHCHECK], env=self.environment, capture_output=True, text=True,
+                              timeout=30, check=False)
+
+    def use_the_real_program(self):
+        os.unlink(self.stub)
+        os.symlink(os.path.abspath(BINARY), self.stub)
+
+    @contextlib.contextmanager
+    def node(self, ready=lambda health: health.returncode == 0, **environment):
+        """Runs the server until the block ends. It has to stop in order then."""
+        log = pathlib.Path(self.dir, "log")
+        with log.open("w") as out:
+            node = subprocess.Popen([ENTRYPOINT], env={**self.environment, **environment},
+                                    stdout=out, stderr=out)
+        try:
+            until(lambda: node.poll() is not None or ready(self.health()), 60, pause_s=0.1)
+            self.assertIsNone(node.poll(), log.read_text())
+            yield
+        finally:
+            node.terminate()
+            node.wait(60)
+        self.assertEqual(node.returncode, 0, log.read_text())
 
     def refusal(self, *args, **environment):
         done = self.run_entrypoint(*args, **environment)
@@ -221,13 +248,8 @@ class Arguments(Container):
 
 @unittest.skipUnless(BINARY, "MILLRACE names no binary")
 class Health(Container):
-    def healthy(self):
-        return subprocess.run([HEALTHCHECK], env=self.environment, capture_output=True,
-                              timeout=30).returncode == 0
-
     def test_healthy_while_it_serves_and_not_after(self):
-        os.unlink(self.stub)
-        os.symlink(os.path.abspath(BINARY), self.stub)
+        self.use_the_real_program()
         client, quorum = free_port(), free_port()
         self.environment.update({
             "KAFKA_NODE_ID": "1",
@@ -235,23 +257,10 @@ class Health(Container):
             "KAFKA_LISTENERS": f"RAFT://127.0.0.1:{quorum}, INSIDE://localhost:{client}",
             "KAFKA_CONTROLLER_LISTENER_NAMES": "RAFT",
             "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "RAFT:PLAINTEXT,INSIDE:PLAINTEXT"})
-        self.assertFalse(self.healthy())
-        log = open(os.path.join(self.dir, "log"), "w+b")
-        self.addCleanup(log.close)
-        node = subprocess.Popen([ENTRYPOINT], env=self.environment, stdout=log, stderr=log)
-        try:
-            deadline = time.monotonic() + 60
-            while not self.healthy():
-                log.seek(0)
-                self.assertIsNone(node.poll(), log.read().decode())
-                self.assertLess(time.monotonic(), deadline, log.read().decode())
-                time.sleep(0.1)
-        finally:
-            node.terminate()
-            node.wait(60)
-        self.assertFalse(self.healthy())
-        log.seek(0)
-        self.assertEqual(node.returncode, 0, log.read().decode())
+        self.assertNotEqual(self.health().returncode, 0)
+        with self.node():
+            self.assertEqual(self.health().returncode, 0)
+        self.assertNotEqual(self.health().returncode, 0)
 
 
 if __name__ == "__main__":

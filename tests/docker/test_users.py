@@ -1,13 +1,11 @@
 #!/usr/bin/env python3
 """Users that are named as in the images of Kafka can log in, or the start says what to write."""
-import contextlib
 import os
 import subprocess
 import sys
-import time
 import unittest
 
-from test_entrypoint import BINARY, ENTRYPOINT, HEALTHCHECK, Container, free_port
+from test_entrypoint import BINARY, ENTRYPOINT, Container, free_port
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule"
 ANN = f'{PLAIN} required username="admin" password="x" user_ann="pw";'
@@ -17,35 +15,13 @@ ANN = f'{PLAIN} required username="admin" password="x" user_ann="pw";'
 class Users(Container):
     def setUp(self):
         super().setUp()
-        os.unlink(self.stub)
-        os.symlink(os.path.abspath(BINARY), self.stub)
+        self.use_the_real_program()
         os.symlink(ENTRYPOINT, os.path.join(self.dir, "docker-entrypoint"))
         self.port = free_port()
         self.environment.update({
             "KAFKA_LISTENERS": f"SASL_PLAINTEXT://127.0.0.1:{self.port},"
                                f"CONTROLLER://127.0.0.1:{free_port()}",
             "KAFKA_SASL_ENABLED_MECHANISMS": "PLAIN,SCRAM-SHA-256"})
-
-    def health(self):
-        return subprocess.run([HEALTHCHECK], env=self.environment, capture_output=True, text=True,
-                              timeout=30, check=False)
-
-    @contextlib.contextmanager
-    def node(self, ready=lambda health: health.returncode == 0, **environment):
-        with open(os.path.join(self.dir, "log"), "w+", encoding="utf-8") as log:
-            node = subprocess.Popen([ENTRYPOINT], env={**self.environment, **environment},
-                                    stdout=log, stderr=log)
-            try:
-                deadline = time.monotonic() + 60
-                while not ready(self.health()):
-                    log.seek(0)
-                    self.assertIsNone(node.poll(), log.read())
-                    self.assertLess(time.monotonic(), deadline, self.health())
-                    time.sleep(0.1)
-                yield
-            finally:
-                node.terminate()
-                node.wait(60)
 
     def logs_in(self, user, password, mechanism="PLAIN"):
         return subprocess.run(
