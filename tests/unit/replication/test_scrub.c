@@ -306,7 +306,7 @@ static void await_damaged(struct replica *r, bool wanted)
     }
 }
 
-static void check_first_segment(struct replica *r, const struct buffer *good)
+static bool is_good(struct replica *r, const struct buffer *good)
 {
     struct buffer now = {0};
     mutex_lock(&r->lock);
@@ -315,9 +315,9 @@ static void check_first_segment(struct replica *r, const struct buffer *good)
     read_from(seg, 0, seg->size, &now);
     segment_release(seg);
     mutex_unlock(&r->lock);
-    assert_int_equal(now.size, good->size);
-    assert_memory_equal(now.data, good->data, good->size);
+    bool same = now.size == good->size && memcmp(now.data, good->data, now.size) == 0;
     buffer_deinit(&now);
+    return same;
 }
 
 static bool has_stray(void)
@@ -370,7 +370,7 @@ static void a_damaged_leader_serves_until_another_leads_and_is_mended(void **sta
     replicas_mend(rs, topic_t, 0, offset + 1, rest); /* a response for another offset */
     replicas_mend(rs, topic_t, 0, offset, rest);
     await_damaged(r, false);
-    check_first_segment(r, &good);
+    assert_true(is_good(r, &good));
     assert_int_equal(end_of(r), 61);
     assert_false(has_stray());
     buffer_deinit(&good);
@@ -530,20 +530,6 @@ static void damage_is_found_by_the_first_read_while_the_log_grows(void **state)
 }
 
 /* --- One failed operation --- */
-
-static bool is_good(struct replica *r, const struct buffer *good)
-{
-    struct buffer now = {0};
-    mutex_lock(&r->lock);
-    struct segment *seg = partition_log(r->partition)->segments.items[0];
-    assert_int_equal(segment_acquire(seg), 0);
-    read_from(seg, 0, seg->size, &now);
-    segment_release(seg);
-    mutex_unlock(&r->lock);
-    bool same = now.size == good->size && memcmp(now.data, good->data, now.size) == 0;
-    buffer_deinit(&now);
-    return same;
-}
 
 static void put_back(struct replica *r, const struct buffer *good)
 {
