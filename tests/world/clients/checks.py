@@ -86,8 +86,11 @@ def _newest_kept(p: Partition, log: list[Record], promised: list[Record]) -> Fin
 
 
 def lost_with_acks1(p: Partition, log: list[Record]) -> list[Write]:
-    there = {record.content for record in log}
-    return [write for write, record in p.unpromised if record.content not in there]
+    """The writer ends with acks=all. If it got stuck before that, records behind the end of `log`
+    may only be uncommitted."""
+    there, end = {record.content for record in log}, log[-1].offset + 1 if log else 0
+    return [write for write, record in p.unpromised
+            if record.content not in there and (p.promised or record.offset < end)]
 
 
 def committed_records(transactions: list[Transaction], p: Partition,

@@ -57,6 +57,9 @@ class Partitions(unittest.TestCase):
         kept, gone = (Write("t", 0, 1, 1, 0, 1, offset) for offset in (0, 1))
         p = Partition("t", 0, unpromised=[(kept, A), (gone, B)])
         self.assertEqual(checks.lost_with_acks1(p, [A, at(1, C)]), [gone])
+        self.assertEqual(checks.lost_with_acks1(p, [A]), [])
+        p.promised.append(at(0, C))
+        self.assertEqual(checks.lost_with_acks1(p, p.promised), [kept, gone])
         self.assertFalse(judged([A, at(1, C)], [], unpromised=p.unpromised))
         self.assertEqual(judged([at(1, A)], [], unpromised=p.unpromised), {"moved"})
 
