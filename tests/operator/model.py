@@ -98,6 +98,7 @@ class Backup:
     folders: dict = field(default_factory=dict)  # by node, in the order in which they began
     needs_store: set = field(default_factory=set)  # numbers of topics that it has only in part
     given_up: set = field(default_factory=set)  # those whose objects the operator deleted since
+    forked: bool = False  # the cluster was restored since, so the store has two histories
 
 
 class World:

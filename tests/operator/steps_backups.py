@@ -64,6 +64,8 @@ def rebuild(w, nodes, restores):
         raise
     shutil.rmtree(old)
     site.nodes, w.kept = list(nodes), {}
+    if w.saved:
+        w.saved.forked = True
     for node in restores:
         site.start(node)
     site.start(*nodes)
@@ -148,7 +150,7 @@ def restore_saved(w, node, how):
     w.site.rest()
     saved = w.saved.promises.topics
     w.may_refuse("do not fit the backup's metadata", how == "newest" and any(
-        TIER in topic.settings and not topic.continues(saved.get(name))
+        TIER in topic.settings and (w.saved.forked or not topic.continues(saved.get(name)))
         for name, topic in [*w.topics.items(), *w.kept.items()]))
     before = {topic.number: topic for topic in w.topics.values()}
     rebuild(w, w.saved.nodes, {node: [vault(w)[0], *["--at", "now"] * (how == "exact")]})
