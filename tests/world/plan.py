@@ -70,7 +70,7 @@ class Plan:
     cold_one_in: int
     window_bytes: int
     settings: dict[str, object]
-    released: tuple[int, ...]  # if any, all begin with the last release, and these keep it longest
+    released: tuple[int, ...]  # these keep the last release longest; none: no node has it
     clients: ClientPlan
     acts: tuple[Act, ...]
 
