@@ -121,6 +121,14 @@ int sigtimedwait(const sigset_t *signals, siginfo_t *info, const struct timespec
     return SIGTERM;
 }
 
+int sigpending(sigset_t *signals)
+{
+    int rc = REAL(sigpending)(signals);
+    if (own_thread != NULL && shared->processes[own_process].has_sigterm)
+        sigaddset(signals, SIGTERM);
+    return rc;
+}
+
 /* The rest is for the driver: see ../model.py. */
 
 struct model *world_model(int64_t expected_size)
