@@ -19,6 +19,18 @@ def run_program(*words, timeout_s=120, **more):
                           timeout=timeout_s * SLOWER, check=False, **more)
 
 
+def run_at(address, *words, **more):
+    return run_program(*words, "-b", address, **more)
+
+
+def told(address, words, text):
+    """Waits until the command prints the text, and returns its result."""
+    def look():
+        done = run_at(address, *words)
+        return done if text.lower() in done.stdout.lower() else None
+    return until(look, 40, f"{text!r} from {words}")
+
+
 def command(cluster, name, *words, through=1, timeout_s=120):
     """millrace cluster NAME, with the configuration of node `through`."""
     properties = cluster.dir / f"node-{through}" / "server.properties"

@@ -50,7 +50,8 @@ class Api:
     def __init__(self, cluster: Cluster, node: int = 1, login: str = "",
                  tls: ssl.SSLContext | None = None, **headers: str):
         """`login` is user:password."""
-        self.port, self.tls = cluster.port + 500 + node - 1, tls
+        self.address, self.tls = cluster.http_address(node), tls
+        self.port = int(self.address.rpartition(":")[2])
         self.headers = {name.replace("_", "-"): value for name, value in headers.items()}
         if login:
             self.headers["Authorization"] = "Basic " + base64.b64encode(login.encode()).decode()
@@ -60,9 +61,8 @@ class Api:
 
     def connect(self) -> http.client.HTTPConnection:
         if self.tls:
-            return http.client.HTTPSConnection("127.0.0.1", self.port, timeout=30 * SLOWER,
-                                               context=self.tls)
-        return http.client.HTTPConnection("127.0.0.1", self.port, timeout=30 * SLOWER)
+            return http.client.HTTPSConnection(self.address, timeout=30 * SLOWER, context=self.tls)
+        return http.client.HTTPConnection(self.address, timeout=30 * SLOWER)
 
     @contextlib.contextmanager
     def open(self, method: str, target: str, body: Any = None,

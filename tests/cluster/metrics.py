@@ -7,7 +7,7 @@ LABEL = re.compile(r'(\w+)="((?:[^"\\]|\\.)*)"')
 
 
 def url(cluster, node, path="/metrics"):
-    return f"http://127.0.0.1:{cluster.port + 500 + node - 1}{path}"
+    return f"http://{cluster.http_address(node)}{path}"
 
 
 def scrape(cluster, node, query="", path="/metrics"):

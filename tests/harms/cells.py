@@ -13,19 +13,18 @@ import sys
 import time
 import traceback
 
-from millrace_cluster import SLOWER, until
+from millrace_cluster import SLOWER
 from network import Network
 from raw.wire import Closed
 from rig import DEMOTED, FENCED, HARMS, WELL, Rig, partner
 from traffic import ATOMIC, GROUP, PLAIN, TRANSACTION, Traffic, coordinator
 
 # Writes should go on within 5 s. Real time cannot hold that here, because the gap includes every
-# stall of a machine that runs other tests, and the clients' own backoff. sim_health holds the 5 s
+# stall of a machine that runs other tests, and the clients' own backoff. world_costs holds the 5 s
 # in simulated time, and tests/bench/failover measures them on a quiet machine. This limit is below
 # replica.lag.time.max.ms, so it shows that the harm was noticed, and not merely outlasted.
 GAP_S = 20
 HOLD_S = 8  # a harm lasts so long after the roles moved, which is more than the first wait
-CALM_S = 15  # so long we watch that nothing happens
 HEAL_S = 90
 CELL_S = 420
 
@@ -36,12 +35,12 @@ def say(text):
 
 
 class Cell:
-    def __init__(self, rig, victim, **topic_settings):
+    def __init__(self, rig, victim):
         self.rig, self.findings = rig, []
         self.node = rig.controller() if victim == "controller" else rig.plain_brokers()[0]
         self.partner = partner(rig, self.node)
         self.witness, = set(rig.ids()) - {self.node, self.partner}
-        self.traffic = Traffic(rig, self.node, **topic_settings)
+        self.traffic = Traffic(rig, self.node)
         self.harmed = [name for name in self.partitions()
                        if (rig.disks[self.node].mount_point / name).exists()]
         self.led = self.leads(self.node)
@@ -167,102 +166,8 @@ def harmed(harm, victim, new_rig):
     return cell.findings
 
 
-def nobody_leaves(cell, slow_nodes):
-    with contextlib.ExitStack() as slowness:
-        for node in slow_nodes:
-            slowness.enter_context(cell.rig.disks[node].slow(0.05))
-        cell.watch("nobody leaves", lambda: cell.short_isrs() or cell.rig.logged(DEMOTED), CALM_S)
-        cell.clients_go_on()
-
-
-def all_slow(new_rig):
-    cell = Cell(new_rig(), "broker")
-    nobody_leaves(cell, cell.rig.ids())
-    return cell.heals()
-
-
-def switched_off(new_rig):
-    cell = Cell(new_rig(settings={"broker.slow.detection.enable": "false"}), "broker")
-    nobody_leaves(cell, [cell.node])
-    with HARMS["hang"].on(cell.rig, cell.node):
-        cell.expect("a hung disk still costs the roles", lambda: cell.roles(cell.node), GAP_S)
-    return cell.heals()
-
-
-def smallest_isr(replicas, minimum, new_rig):
-    """The other topics show that the node was found slow."""
-    cell = Cell(new_rig(), "broker")
-    topic = cell.rig.create_topic("tight", 6, replicas, min_insync_replicas=str(minimum))
-
-    def shrunk():
-        return [p.isr for p in cell.rig.seen_by(cell.witness, topic).values()
-                if len(p.isr) < replicas]
-    with HARMS["slow-50"].on(cell.rig, cell.node):
-        # This harm is `by_chance`, so the time until the demotion is not judged.
-        cell.expect("the node leaves where it may", lambda: cell.roles(cell.node), HEAL_S)
-        cell.watch(f"each ISR of {topic} keeps {replicas}", shrunk, HOLD_S)
-        cell.clients_go_on()
-    return cell.heals()
-
-
-def waits_longer(new_rig):
-    """A busy machine can only lengthen a wait. So the second is compared with the 5 s that the
-    first should take, and not with what it took."""
-    cell = Cell(new_rig(), "broker")
-    well = rf"{WELL}.* node_id={cell.node}\b"
-    for count in (1, 2):
-        demotions = len(cell.rig.logged(DEMOTED))  # a command that is repeated is logged again
-        with HARMS["broker-port-in"].on(cell.rig, cell.node):
-            until(lambda: len(cell.rig.logged(DEMOTED)) > demotions, GAP_S, "the demotion")
-            end_s, returns = time.monotonic(), len(cell.rig.logged(well))
-        until(lambda: len(cell.rig.logged(well)) > returns, HEAL_S, "the node's return")
-        waited_s = time.monotonic() - end_s
-        cell.expect(f"return {count}, after {waited_s:.1f} s, is not early",
-                    lambda: waited_s < 4.5 * count)
-    return cell.heals()
-
-
-def slow_election(new_rig):
-    """A broker that looks for a controller tries node 2 first, and would wait for it."""
-    rig = new_rig(settings={"controller.quorum.election.timeout.ms": 2000,
-                            "broker.session.timeout.ms": 5000})
-    while (node := rig.controller()) != 2:
-        rig.stop(node)
-        rig.start(node)
-    silent = "fencing a broker node_id={} reason=session_timeout"
-    with rig.disks[1].slow(0.45), rig.disks[3].slow(0.45):
-        rig.pause(2)
-        with contextlib.suppress(AssertionError):  # slow voters may elect nobody for long
-            until(lambda: rig.logged(silent.format(2)), GAP_S)
-    until(lambda: rig.logged(silent.format(2)), HEAL_S, "the next controller")
-    rig.resume(2)
-    assert not rig.logged(silent.format("[13]")), "a healthy broker was fenced"
-    return rig.faults()
-
-
-def slow_votes(new_rig):
-    """Storing a vote takes longer than the default election timeout."""
-    rig = new_rig()
-    old, elected = rig.controller(), "this node leads the quorum"
-    first, second = (node for node in rig.ids() if node != old)
-    before = len(rig.logged(elected))
-    with rig.disks[first].slow(0.15), rig.disks[second].slow(0.15):
-        rig.kill(old)
-        until(lambda: len(rig.logged(elected)) > before, HEAL_S, "the next controller")
-    return rig.faults()
-
-
-CELLS = {
-    **{f"{name}:{victim}": functools.partial(harmed, harm, victim)
-       for name, harm in HARMS.items() for victim in harm.victims},
-    "all-slow": all_slow,
-    "switched-off": switched_off,
-    "smallest-isr:minimum": functools.partial(smallest_isr, 3, 3),
-    "smallest-isr:two": functools.partial(smallest_isr, 2, 1),
-    "waits-longer": waits_longer,
-    "slow-election": slow_election,
-    "slow-votes": slow_votes,
-}
+CELLS = {f"{name}:{victim}": functools.partial(harmed, harm, victim)
+         for name, harm in HARMS.items() for victim in harm.victims}
 
 
 def run(binary, folder, name):

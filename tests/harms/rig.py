@@ -19,12 +19,11 @@ FENCED = "this broker is fenced"
 
 
 class Rig(Nodes):
-    def __init__(self, folder, network, binary, two_disks=False, named=False, settings=None):
+    def __init__(self, folder, network, binary, two_disks=False, named=False):
         """With `named`, nodes and clients find the nodes through a name server."""
         # As with deploy/cluster, setsid gives each node a share of the CPU of its own.
         super().__init__(folder, network, binary, lambda node: ["setsid", *harms.UNPRIVILEGED])
-        self.settings = {"default.replication.factor": 3, "min.insync.replicas": 2,
-                         **(settings or {})}
+        self.settings = {"default.replication.factor": 3, "min.insync.replicas": 2}
         self.two_disks, self.named = two_disks, named
         self.disks = {}  # by node: that of its last log folder
         self.parts = contextlib.ExitStack()

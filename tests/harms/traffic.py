@@ -150,11 +150,11 @@ class Transactions(threading.Thread):
 
 
 class Traffic:
-    def __init__(self, rig, node, **topic_settings):
+    def __init__(self, rig, node):
         """`node` coordinates the group and the transactions."""
         self.bootstrap = rig.bootstrap()
         for topic in (PLAIN, ATOMIC):
-            rig.create_topic(topic, PARTITIONS, **topic_settings)
+            rig.create_topic(topic, PARTITIONS)
         self.writer = Writer(self.bootstrap)
         self.reader = Reader(self.bootstrap, key_at(rig, node, GROUP))
         self.atomic = Transactions(self.bootstrap, key_at(rig, node, TRANSACTION))

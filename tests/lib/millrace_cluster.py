@@ -223,6 +223,9 @@ class Cluster:
     def address(self, node):
         return f"127.0.0.1:{self.port + node - 1}"
 
+    def http_address(self, node):
+        return f"127.0.0.1:{self.port + 500 + node - 1}"
+
     def bootstrap(self):
         return ",".join(self.address(node) for node in self.ids())
 

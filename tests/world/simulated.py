@@ -1,6 +1,7 @@
 """The Cluster of tests/lib, inside a world: for stories/ and tests/bench/stepping."""
 import gc
 import itertools
+import re
 import shutil
 import subprocess
 from collections.abc import Sequence
@@ -21,28 +22,41 @@ WAIT_S = 60
 OUTPUTS = itertools.count()
 
 
-def run_inside(words: Sequence[object], timeout: float = 1e6, check: bool = False,
-               text: bool = False, capture_output: bool = True) -> Any:
-    """Like subprocess.run. It always captures the output."""
-    files = [ROOT / f"output-{next(OUTPUTS)}" for _ in range(2)]
-    program, *arguments = map(str, words)
-    process = Process(OPERATOR_HOST, [shutil.which(program) or program, *arguments], files[0],
-                      errors=files[1])
-    if (status := process.wait(timeout)) is None:
-        process.kill()
-        raise subprocess.TimeoutExpired(words, timeout)
-    done = subprocess.CompletedProcess(
-        words, status, *(file.read_text() if text else file.read_bytes() for file in files))
-    if check:
-        done.check_returncode()
-    return done
+class Program(Process):
+    """Takes the place of subprocess.Popen. It has no input, and always captures its output. It
+    runs on the host of the node whose file it gets, and else on the operator's."""
+
+    def __init__(self, words: Sequence[object], text: bool = False, stdout: int | None = None,
+                 stderr: int | None = None) -> None:
+        self.args, self.text = [*map(str, words)], text
+        self.files = [ROOT / f"output-{next(OUTPUTS)}" for _ in range(2)]
+        node = re.search(r"/node-(\d+)/server.properties", " ".join(self.args))
+        super().__init__(int(node[1]) if node else OPERATOR_HOST,
+                         [shutil.which(self.args[0]), *self.args[1:]], self.files[0],
+                         errors=self.files[1])
+
+    def __enter__(self) -> "Program":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.kill()
+
+    def poll(self) -> int | None:
+        return self.wait(0)
+
+    returncode = property(poll)
+
+    def communicate(self, input: None = None, timeout: float | None = None) -> list[Any]:
+        if self.wait(timeout or 1e6) is None:
+            raise subprocess.TimeoutExpired(self.args, timeout)
+        return [file.read_text() if self.text else file.read_bytes() for file in self.files]
 
 
 def begin() -> None:
     """Makes the world. A program that the helpers of tests/lib run must be a part of it."""
     model.begin()
     gc.disable()  # it would close forgotten sockets at moments that the seed does not decide
-    subprocess.run = run_inside
+    subprocess.Popen = Program
 
 
 def apply(hardware: Hardware) -> None:
@@ -101,7 +115,7 @@ class Simulated(Cluster):
         return ""
 
     def settings_of(self, node: int) -> dict[str, object]:
-        is_voter, host = node in self.voters, model.address(node)
+        is_voter = node in self.voters
         voters = [f"{f'{n}@' * is_voter}{self.quorum_address(n)}" for n in self.voters]
         return {
             "node.id": node, "process.roles": "broker,controller" if is_voter else "broker",
@@ -109,7 +123,7 @@ class Simulated(Cluster):
             "listeners": f"PLAINTEXT://{self.address(node)},"
                          f"CONTROLLER://{self.quorum_address(node)}",
             "controller.listener.names": "CONTROLLER",
-            "http.listener": f"http://{host}:{self.port + HTTP + node - 1}",
+            "http.listener": f"http://{self.http_address(node)}",
             "log.dirs": ",".join(str(self.data(node, disk)) for disk in range(self.disks)),
             "default.replication.factor": len(self.voters),
             "min.insync.replicas": min(len(self.voters), 2),
@@ -160,6 +174,9 @@ class Simulated(Cluster):
     def address(self, node: int) -> str:
         return f"{model.address(node)}:{self.port + node - 1}"
 
+    def http_address(self, node: int) -> str:
+        return f"{model.address(node)}:{self.port + HTTP + node - 1}"
+
     def quorum_address(self, node: int) -> str:
         return f"{model.address(node)}:{self.port + QUORUM + node - 1}"
 
@@ -168,6 +185,10 @@ class Simulated(Cluster):
 
     def disk(self, node: int, disk: int = 0) -> model.Disk:
         return MODEL.hosts[node].disks[disk]
+
+    def fill(self, node: int, is_full: bool = True) -> None:
+        """Another program takes all free space of the node's first disk, or gives it back."""
+        self.disk(node).capacity_bytes = self.disk(node).used_bytes if is_full else 1 << 40
 
     def set_clock(self, node: int, ahead_s: float) -> None:
         MODEL.hosts[node].wall_ahead_ns = model.WALL_AHEAD_NS + int(ahead_s * SECOND)

@@ -8,8 +8,17 @@ import txn
 from millrace_cluster import until
 from raw import groups
 
-pytestmark = pytest.mark.production  # paused nodes lose their roles
 UNKNOWN_MEMBER = 25
+
+
+@pytest.fixture
+def name():
+    return "late"
+
+
+@pytest.fixture
+def topic(cluster, name):
+    return cluster.create_topic(name, 2, min_insync_replicas="2")
 
 
 def on_another_node_than(cluster, topic, node):

@@ -1,10 +1,7 @@
 """The cluster restores its own safety: copies of a dead broker, and racks that were set later."""
-import pytest
-
 from commands import doctor, verify
 from millrace_cluster import until
 
-pytestmark = pytest.mark.production  # the balancer
 RACKS = {1: "a", 2: "a", 3: "b", 4: "b"}
 
 

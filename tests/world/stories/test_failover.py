@@ -4,12 +4,11 @@ import time
 import pytest
 
 from commands import set_topic, status
-from millrace_cluster import SLOWER, until
+from millrace_cluster import until
 from raw import api, records, wire
 from raw.records import batch
 from raw.wire import Closed
 
-pytestmark = pytest.mark.production  # paused nodes lose their roles
 FETCH_WAIT_S = 1  # more than replica.fetch.wait.max.ms
 
 
@@ -43,34 +42,35 @@ def end_offset(cluster, topic):
 # ---- a paused leader
 
 
-@pytest.mark.parametrize("number", range(5))
-def test_c02_paused_leader_is_replaced_and_acknowledges_nothing_when_it_wakes(shared, number):
-    """Requests wait in the socket of a paused leader, which is replaced meanwhile. In most rounds
-    it is also the controller, and must not renew its own lease when it resumes."""
-    controller = shared.controller()
-    old = controller if number else next(n for n in shared.ids() if n != controller)
-    topic = shared.create_on(f"zombie-{number}", [old, *(n for n in shared.ids() if n != old)],
+@pytest.mark.parametrize("is_controller, limit_s", [(False, 2), (True, 3)])
+def test_c02_paused_leader_is_replaced_and_acknowledges_nothing_when_it_wakes(
+        cluster, is_controller, limit_s):
+    """Requests wait in the socket of a paused leader, which is replaced meanwhile. A controller
+    must not renew its own lease when it resumes."""
+    controller = cluster.controller()
+    old = controller if is_controller else next(n for n in cluster.ids() if n != controller)
+    topic = cluster.create_on("zombie", [old, *(n for n in cluster.ids() if n != old)],
                              min_insync_replicas="2")
-    assert produce(shared, topic, b"before", node=old).error == 0
-    conns = {acks: shared.connect(old) for acks in (1, -1)}
+    assert produce(cluster, topic, b"before", node=old).error == 0
+    conns = {acks: cluster.connect(old) for acks in (1, -1)}
     for conn in conns.values():
         assert api.api_versions(conn).error == 0
-    shared.pause(old)
+    cluster.pause(old)
     sent = {acks: conn.send(wire.PRODUCE, 7, api.produce_body(
         topic, batch([b"to the zombie, acks=%d" % acks]), acks=acks))
         for acks, conn in conns.items()}
-    witness = next(n for n in shared.ids() if n != old)
+    witness = next(n for n in cluster.ids() if n != old)
     begin = time.monotonic()
-    new = shared.await_leader(topic, node=witness, other_than=old)
-    print(f"a new leader after {time.monotonic() - begin:.1f} s")
-    assert produce(shared, topic, b"meanwhile", node=new).error == 0
-    shared.resume(old)
+    new = cluster.await_leader(topic, node=witness, other_than=old)
+    assert time.monotonic() - begin < limit_s
+    assert produce(cluster, topic, b"meanwhile", node=new).error == 0
+    cluster.resume(old)
     for acks, conn in conns.items():
         answer = api.read_produce(conn.receive(wire.PRODUCE, 7, sent[acks]), 7)
         assert answer.error == 6, f"acks={acks}: the deposed leader said {answer.error}"
         conn.close()
-    shared.await_isr(topic, 3)
-    assert values(shared, topic) == [b"before", b"meanwhile"]
+    cluster.await_isr(topic, 3)
+    assert values(cluster, topic) == [b"before", b"meanwhile"]
 
 
 def test_c02_tail_that_only_a_paused_leader_has_is_cut(make_cluster):
@@ -101,71 +101,71 @@ def test_c02_tail_that_only_a_paused_leader_has_is_cut(make_cluster):
 # ---- ISR below min.insync.replicas
 
 
-def test_c09_fewer_in_sync_than_asked_for_is_19_at_once_and_acks_1_works(shared):
-    topic = shared.create_topic("under", min_insync_replicas="3")
-    leader = shared.leader(topic)
-    shared.kill(next(n for n in shared.ids() if n != leader))
-    until(lambda: len(shared.seen_by(leader, topic)[0].isr) == 2)
-    shared.create_topic("later", replicas=1)  # by then the leader has applied the new ISR
+def test_c09_fewer_in_sync_than_asked_for_is_19_at_once_and_acks_1_works(cluster):
+    topic = cluster.create_topic("under", min_insync_replicas="3")
+    leader = cluster.leader(topic)
+    cluster.kill(next(n for n in cluster.ids() if n != leader))
+    until(lambda: len(cluster.seen_by(leader, topic)[0].isr) == 2)
+    cluster.create_topic("later", replicas=1)  # by then the leader has applied the new ISR
     begin = time.monotonic()
-    answer = produce(shared, topic, b"all")
-    assert answer.error == 19 and time.monotonic() - begin < 10, "it waited for the third"
-    assert end_offset(shared, topic) == 0, "refused before it was appended"
-    assert produce(shared, topic, b"one", acks=1).error == 0
-    shared.up_again()
-    shared.await_isr(topic, 3)
-    assert produce(shared, topic, b"all").error == 0
-    assert values(shared, topic) == [b"one", b"all"]
+    answer = produce(cluster, topic, b"all")
+    assert answer.error == 19 and time.monotonic() - begin < 0.01, "it waited for the third"
+    assert end_offset(cluster, topic) == 0, "refused before it was appended"
+    assert produce(cluster, topic, b"one", acks=1).error == 0
+    cluster.up_again()
+    cluster.await_isr(topic, 3)
+    assert produce(cluster, topic, b"all").error == 0
+    assert values(cluster, topic) == [b"one", b"all"]
 
 
-def test_c09_isr_that_shrinks_while_a_write_waits_is_20(shared):
-    topic = shared.create_topic("shrinks", min_insync_replicas="3")
-    leader = shared.leader(topic)
-    follower = next(n for n in shared.ids() if n not in (leader, shared.controller()))
-    shared.pause(follower)
-    answer = produce(shared, topic, b"x", node=leader)
+def test_c09_isr_that_shrinks_while_a_write_waits_is_20(cluster):
+    topic = cluster.create_topic("shrinks", min_insync_replicas="3")
+    leader = cluster.leader(topic)
+    follower = next(n for n in cluster.ids() if n not in (leader, cluster.controller()))
+    cluster.pause(follower)
+    answer = produce(cluster, topic, b"x", node=leader)
     assert answer.error == 20
-    shared.resume(follower)
-    shared.await_isr(topic, 3)
-    assert values(shared, topic) == [b"x"], "it was appended all the same"
+    cluster.resume(follower)
+    cluster.await_isr(topic, 3)
+    assert values(cluster, topic) == [b"x"], "it was appended all the same"
 
 
-def test_c07_after_unclean_restarts_of_all_the_last_leader_leads_with_what_it_acknowledged(shared):
+def test_c07_after_unclean_restarts_of_all_the_last_leader_leads_with_what_it_acknowledged(cluster):
     """Node 2 led last; node 3 was eligible, but lacks node 2's last record."""
-    shared.create_on("dark", [2, 3], min_insync_replicas="2")
-    assert produce(shared, "dark", b"of both").error == 0
-    shared.kill(3)
-    until(lambda: shared.seen_by(2, "dark")[0].isr == [2], what="the leader alone")
-    assert produce(shared, "dark", b"of one", acks=1, node=2).error == 0
-    shared.kill(2)
-    shared.start(2)
+    cluster.create_on("dark", [2, 3], min_insync_replicas="2")
+    assert produce(cluster, "dark", b"of both").error == 0
+    cluster.kill(3)
+    until(lambda: cluster.seen_by(2, "dark")[0].isr == [2], what="the leader alone")
+    assert produce(cluster, "dark", b"of one", acks=1, node=2).error == 0
+    cluster.kill(2)
+    cluster.start(2)
 
     def look():
-        with shared.connect(1) as conn:
+        with cluster.connect(1) as conn:
             p = dict(api.describe_topic_partitions(conn, "dark"))[0]
         return (p.leader, p.isr, p.elr, p.last_known_elr) == (-1, [2], [3], [2])
     until(look, what="a wait for the other replica, as this one may have lost something")
-    shared.start(3)
-    assert shared.await_leader("dark", node=1) == 2
-    shared.await_isr("dark", 2)
-    assert values(shared, "dark") == [b"of both", b"of one"]
+    cluster.start(3)
+    assert cluster.await_leader("dark", node=1) == 2
+    cluster.await_isr("dark", 2)
+    assert values(cluster, "dark") == [b"of both", b"of one"]
 
 
 # ---- idempotence across a leader change
 
 
-def test_c34_answer_lost_with_the_leader_is_given_again_by_the_next_one(shared):
-    topic = shared.create_topic("again", min_insync_replicas="2")
-    with shared.connect(1) as conn:
+def test_c34_answer_lost_with_the_leader_is_given_again_by_the_next_one(cluster):
+    topic = cluster.create_topic("again", min_insync_replicas="2")
+    with cluster.connect(1) as conn:
         pid = api.init_producer_id(conn)
     sent = [batch([b"%d" % i] * 2, producer=(pid.id, pid.epoch, 2 * i)) for i in range(6)]
-    old = shared.leader(topic)
-    with shared.connect(old) as conn:
+    old = cluster.leader(topic)
+    with cluster.connect(old) as conn:
         for index, data in enumerate(sent[:5]):
             assert api.produce(conn, topic, data).base_offset == 2 * index
-    shared.kill(old)
-    new = shared.await_leader(topic, other_than=old)
-    with shared.connect(new) as conn:
+    cluster.kill(old)
+    new = cluster.await_leader(topic, other_than=old)
+    with cluster.connect(new) as conn:
         for index, data in enumerate(sent[:5]):
             answer = api.produce(conn, topic, data)
             assert (answer.error, answer.base_offset) == (0, 2 * index)
@@ -175,76 +175,72 @@ def test_c34_answer_lost_with_the_leader_is_given_again_by_the_next_one(shared):
         assert api.produce(conn, topic, gap).error == 6
         until(lambda: api.produce(conn, topic, gap).error == 45, 10, "the truth")
         assert api.produce(conn, topic, sent[5]).base_offset == 10
-    assert values(shared, topic) == [b"%d" % (i // 2) for i in range(12)]
-    shared.start(old)
-    shared.await_isr(topic, 3)
+    assert values(cluster, topic) == [b"%d" % (i // 2) for i in range(12)]
+    cluster.start(old)
+    cluster.await_isr(topic, 3)
 
 
-def test_c34_what_was_under_way_behind_a_refused_batch_is_no_gap(shared):
+def test_c34_what_was_under_way_behind_a_refused_batch_is_no_gap(cluster):
     """The cause of the refusal disappears between two batches of one producer."""
-    topic = shared.create_topic("behind", min_insync_replicas="3")
-    leader = shared.leader(topic)
-    shared.kill(next(n for n in shared.ids() if n != leader))
-    until(lambda: len(shared.seen_by(leader, topic)[0].isr) == 2)
-    with shared.connect(leader) as conn:
+    topic = cluster.create_topic("behind", min_insync_replicas="3")
+    leader = cluster.leader(topic)
+    cluster.kill(next(n for n in cluster.ids() if n != leader))
+    until(lambda: len(cluster.seen_by(leader, topic)[0].isr) == 2)
+    with cluster.connect(leader) as conn:
         pid = api.init_producer_id(conn)
         first, second, third = (batch([b"x"], producer=(pid.id, pid.epoch, n)) for n in range(3))
         assert api.produce(conn, topic, first, acks=1).error == 0
         assert api.produce(conn, topic, second).error == 19
-        set_topic(shared.bootstrap(), topic, "min.insync.replicas", "2")
+        set_topic(cluster.bootstrap(), topic, "min.insync.replicas", "2")
         time.sleep(1.1)  # a refusal that waits behind other answers reaches the client this late
         assert api.produce(conn, topic, third, acks=1).error == 6
         until(lambda: api.produce(conn, topic, third, acks=1).error == 45, 10, "the truth")
-    shared.up_again()
 
 
 # ---- the quorum
 
 
-def test_c68_with_one_of_three_dead_all_admin_work_goes_on(shared):
-    victim = shared.controller()
-    shared.kill(victim)
-    node = shared.live()[0]
-    until(lambda: victim not in shared.active(node), what="its end, known")
-    with shared.connect(node) as conn:
+def test_c68_with_one_of_three_dead_all_admin_work_goes_on(cluster):
+    victim = cluster.controller()
+    cluster.kill(victim)
+    node = cluster.live()[0]
+    until(lambda: victim not in cluster.active(node), what="its end, known")
+    with cluster.connect(node) as conn:
         assert api.create_topics(conn, [api.topic_spec("two", 2, 2)])["two"].error == 0
         assert api.create_topics(conn, [api.topic_spec("four", 1, 4)])["four"].error == 38
-        assert api.produce(shared.connect(shared.leader("two")), "two", batch([b"x"])).error == 0
+        assert api.produce(cluster.connect(cluster.leader("two")), "two", batch([b"x"])).error == 0
         assert api.init_producer_id(conn).error == 0
         assert api.delete_topics(conn, ["two"]) == {"two": 0}
-    shared.up_again()
 
 
-def test_java_is_not_told_of_a_dead_broker_once_it_is_fenced(shared):
+def test_java_is_not_told_of_a_dead_broker_once_it_is_fenced(cluster):
     """Java's admin client would wait a minute for the dead broker when it lists groups."""
-    with shared.connect(2) as conn:
+    with cluster.connect(2) as conn:
         assert api.api_versions(conn, 3, name="apache-kafka-java").error == 0
-        shared.kill(1)
+        cluster.kill(1)
         until(lambda: 1 not in api.describe_cluster(conn).brokers, what="it fenced")
         assert set(api.metadata(conn, []).brokers) == {2, 3}
-    shared.start(1)
 
 
-def test_c68_with_two_of_three_dead_admin_work_fails_in_time_and_it_heals(shared):
-    topic = shared.create_topic("survives", min_insync_replicas="2")
-    assert produce(shared, topic, b"before").error == 0
-    shared.kill(1)
-    shared.kill(2)
+def test_c68_with_two_of_three_dead_admin_work_fails_in_time_and_it_heals(cluster):
+    topic = cluster.create_topic("survives", min_insync_replicas="2")
+    assert produce(cluster, topic, b"before").error == 0
+    cluster.kill(1)
+    cluster.kill(2)
     begin = time.monotonic()
-    with shared.connect(3, timeout_s=30) as conn:
+    with cluster.connect(3, timeout_s=30) as conn:
         spec = api.topic_spec("never", 1, 1)
         assert api.create_topics(conn, [spec], timeout_ms=1000)["never"].error != 0
         assert api.metadata(conn, [topic], 9).topics[0].error in (0, 5), "it still answers"
-    print(f"refused after {time.monotonic() - begin:.1f} s")
-    assert time.monotonic() - begin < 10 * SLOWER
+    assert time.monotonic() - begin < 2
     begin = time.monotonic()
-    answer = produce_or_closed(shared, topic)
-    assert answer != 0 and time.monotonic() - begin < 15 * SLOWER
-    until(lambda: "quorum    no leader" in status(shared, 3), what="an honest status")
-    shared.up_again()
-    shared.await_isr(topic, 3)
-    assert produce(shared, topic, b"after").error == 0
-    kept = values(shared, topic)
+    answer = produce_or_closed(cluster, topic)
+    assert answer != 0 and time.monotonic() - begin < 3
+    until(lambda: "quorum    no leader" in status(cluster, 3), what="an honest status")
+    cluster.up_again()
+    cluster.await_isr(topic, 3)
+    assert produce(cluster, topic, b"after").error == 0
+    kept = values(cluster, topic)
     assert kept[0] == b"before" and kept[-1] == b"after"
 
 

@@ -3,8 +3,6 @@ import contextlib
 import json
 import sqlite3
 
-import pytest
-
 import metrics
 from commands import run_program
 from load import read_messages
@@ -12,7 +10,6 @@ from messages import ask
 from millrace_cluster import until
 from raw import api
 from raw.records import batch, batches, now_ms
-from wall_clock import Clock
 
 MONTH_S = 30 * 86400
 INVALID_TIMESTAMP = 32
@@ -20,10 +17,10 @@ QUICK = {"log_retention_check_interval_ms": 100, "offsets_retention_check_interv
          "log_cleaner_backoff_ms": 50, "log_segment_bytes": 1 << 20}
 
 
-@pytest.fixture
-def clock(tmp_path):
-    with contextlib.closing(Clock(tmp_path)) as made:
-        yield made
+def restart_with_clock(cluster, node, ahead_s):
+    cluster.stop(node)
+    cluster.set_clock(node, ahead_s)
+    cluster.start(node)
 
 
 def write(cluster, topic, partition, count=1, age_ms=0):
@@ -68,7 +65,7 @@ def rows(cluster, node, sql):
         return db.execute(sql).fetchall()
 
 
-def test_node_that_starts_a_month_ahead_deletes_nothing_and_is_named(make_cluster, clock):
+def test_node_that_starts_a_month_ahead_deletes_nothing_and_is_named(make_cluster):
     cluster = make_cluster(3, **QUICK)
     cluster.create_topic("kept", 3)
     cluster.create_topic("sized", retention_bytes="1", retention_ms="-1")
@@ -76,7 +73,7 @@ def test_node_that_starts_a_month_ahead_deletes_nothing_and_is_named(make_cluste
         write(cluster, "kept", partition, 2)
     for group in range(12):
         cluster.commit(f"group-{group}", "kept", 1)
-    clock.restart(cluster, 3, MONTH_S)
+    restart_with_clock(cluster, 3, MONTH_S)
     led = lead(cluster, "kept", 3)
     until(lambda: any(cluster.coordinator(f"group-{group}") == 3 for group in range(12)))
     await_retention(cluster, 3)
@@ -90,7 +87,7 @@ def test_node_that_starts_a_month_ahead_deletes_nothing_and_is_named(make_cluste
               if "majority" in finding["text"])
     assert "broker 3" in named and doctor.returncode == 1
 
-    clock.set(0)
+    cluster.set_clock(3, 0)
     cluster.create_topic("old", 3)
     old = lead(cluster, "old", 3)
     write(cluster, "old", old, age_ms=MONTH_S * 1000)
@@ -98,12 +95,12 @@ def test_node_that_starts_a_month_ahead_deletes_nothing_and_is_named(make_cluste
     assert agrees(cluster, 3) == 1 and first_offset(cluster, 3, "kept", led) == 0
 
 
-def test_node_that_is_a_month_behind_stores_the_time_of_the_majority(make_cluster, clock):
+def test_node_that_is_a_month_behind_stores_the_time_of_the_majority(make_cluster):
     cluster = make_cluster(3, **QUICK)
     cluster.create_topic("stamped", 3, message_timestamp_type="LogAppendTime")
-    clock.restart(cluster, 3, -MONTH_S)
+    restart_with_clock(cluster, 3, -MONTH_S)
     led = lead(cluster, "stamped", 3)
-    began_ms = now_ms() - 60_000
+    began_ms = now_ms() - 10
     write(cluster, "stamped", led)
     stored, = batches(min(cluster.data(3).glob(f"stamped-{led}/*.log")).read_bytes())
     assert stored.max_timestamp > began_ms

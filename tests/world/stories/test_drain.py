@@ -3,14 +3,11 @@ import shutil
 import subprocess
 import time
 
-import pytest
-
 from commands import BINARY, command
 from load import Load
 from messages import ask
 from millrace_cluster import until
 
-pytestmark = pytest.mark.production  # the balancer
 PARTITIONS = 6
 
 
@@ -100,12 +97,12 @@ def test_c61_dead_broker_is_drained_and_its_replicas_are_made_anew(make_cluster)
     load.check(cluster.bootstrap())
 
 
-def test_c61_drain_is_refused_with_the_reason(shared):
-    voter = drain(shared, 2)
+def test_c61_drain_is_refused_with_the_reason(cluster):
+    voter = drain(cluster, 2)
     assert voter.returncode == 1 and "one of 3 voters of the quorum" in voter.stderr
-    unknown = drain(shared, 77)
+    unknown = drain(cluster, 77)
     assert unknown.returncode == 1 and "BROKER_ID_NOT_REGISTERED" in unknown.stderr
-    assert drain(shared, "x").returncode == 1
+    assert drain(cluster, "x").returncode == 1
 
 
 def test_only_an_empty_folder_takes_a_fully_drained_id(make_cluster):

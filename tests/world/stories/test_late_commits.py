@@ -6,12 +6,11 @@ from members import MOVED
 from millrace_cluster import until
 from raw import consumer_groups, groups
 
-pytestmark = pytest.mark.production  # paused nodes lose their roles
 NOT_AVAILABLE = 15
 SESSION_MS = 300000
 
 
-@pytest.fixture(scope="module")
+@pytest.fixture
 def settings():
     return {"group_initial_rebalance_delay_ms": "0"}
 
@@ -62,8 +61,8 @@ def only_member(cluster, name, protocol):
     return Member(cluster, name, cluster.create_topic(name), protocol)
 
 
-def test_commit_from_an_older_connection_does_not_lower_the_offset(shared, protocol):
-    member = only_member(shared, "older", protocol)
+def test_commit_from_an_older_connection_does_not_lower_the_offset(cluster, protocol):
+    member = only_member(cluster, "older", protocol)
     with member.connect() as old:
         assert member.commit(old, 10) == 0
         member.commit_on_a_new_connection(30)
@@ -74,8 +73,8 @@ def test_commit_from_an_older_connection_does_not_lower_the_offset(shared, proto
     assert member.committed() == 20
 
 
-def test_member_may_go_back_and_may_go_forward_on_several_connections(shared, protocol):
-    member = only_member(shared, "allowed", protocol)
+def test_member_may_go_back_and_may_go_forward_on_several_connections(cluster, protocol):
+    member = only_member(cluster, "allowed", protocol)
     with member.connect() as old:
         assert [member.commit(old, offset) for offset in (10, 5)] == [0, 0]
         with member.connect() as new:
@@ -84,37 +83,37 @@ def test_member_may_go_back_and_may_go_forward_on_several_connections(shared, pr
         assert member.committed() == 7
 
 
-def test_commit_from_before_the_group_was_away_does_not_lower_the_offset(shared, protocol):
+def test_commit_from_before_the_group_was_away_does_not_lower_the_offset(cluster, protocol):
     """A node that returns gets only some of its groups back, so the test has several."""
-    topic = shared.create_topic(f"away-{protocol}")
-    node = next(n for n in shared.ids() if n != shared.controller())
-    other = next(n for n in shared.ids() if n != node)
+    topic = cluster.create_topic(f"away-{protocol}")
+    node = next(n for n in cluster.ids() if n != cluster.controller())
+    other = next(n for n in cluster.ids() if n != node)
 
     def coordinators(names):
-        with shared.connect(other) as conn:
+        with cluster.connect(other) as conn:
             return {name: groups.find_coordinator(conn, name).node for name in names}
 
     def away(names):
-        shared.pause(node)
+        cluster.pause(node)
         until(lambda: node not in coordinators(names).values(), what="other coordinators")
 
     def back(names):
-        shared.resume(node)
+        cluster.resume(node)
         mine = until(lambda: [name for name, at in coordinators(names).items() if at == node],
                      what="groups that are back")
-        with shared.connect(node) as conn:
+        with cluster.connect(node) as conn:
             until(lambda: groups.describe_group(conn, mine[0]).error not in MOVED, what="an answer")
         return mine
 
     names = [f"{topic}-{number}" for number in range(40)]
     away(names)  # after this the node has the slots that it also gets the next time
-    members = {name: Member(shared, name, topic, protocol) for name in back(names)}
-    with shared.connect(node) as old:
+    members = {name: Member(cluster, name, topic, protocol) for name in back(names)}
+    with cluster.connect(node) as old:
         for member in members.values():
             assert member.commit(old, 10) == 0
         away(members)
         for name, at in coordinators(members).items():
-            with shared.connect(at) as conn:
+            with cluster.connect(at) as conn:
                 until(lambda c=conn, m=members[name]: m.commit(c, 30) == 0, what="a commit")
         member = members[back(members)[0]]
         assert member.commit(old, 20) == NOT_AVAILABLE

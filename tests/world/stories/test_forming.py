@@ -4,7 +4,6 @@ import shutil
 import pytest
 
 from commands import await_voters, command, doctor
-from growing import name_three_voters
 from millrace_cluster import until
 
 ID = "bWlsbHJhY2UtdGVzdHMtMg"
@@ -29,9 +28,9 @@ def start_two_empty(cluster, first_size):
     write_orders(cluster, first_size)
     for node in reversed(cluster.ids()):  # node 1 stays in sync
         cluster.stop(node)
-    name_three_voters(cluster)
+    cluster.voters = [1, 2, 3]
     for node in 2, 3:
-        shutil.rmtree(cluster.dir / f"node-{node}", ignore_errors=True)
+        shutil.rmtree(cluster.data(node), ignore_errors=True)
         cluster.start_only(node)
 
 
@@ -39,7 +38,7 @@ def test_empty_voters_explain_their_wait_and_join_the_one_with_data(make_cluster
     cluster = make_cluster(1, cluster_id=ID)
     start_two_empty(cluster, 1)
     await_line(cluster, 2, "a new, empty cluster is formed without them in 2")
-    assert f'missing="1@127.0.0.1:{cluster.port + 1000} (connection refused)"' in cluster.log(2)
+    assert f'missing="1@{cluster.quorum_address(1)} (connection refused)"' in cluster.log(2)
     cluster.up_again()
     await_voters(cluster, {1, 2, 3})
     assert cluster.partition("orders", node=3)
@@ -49,14 +48,15 @@ def test_a_folder_of_three_nodes_under_a_file_for_one_says_whom_it_awaits(cluste
     await_voters(cluster, {1, 2, 3})
     for node in 3, 2, 1:
         cluster.kill(node)
-    own = f"127.0.0.1:{cluster.port + 1000}"
+    own = cluster.quorum_address(1)
     cluster.start_only(1, env={"KAFKA_CONTROLLER_QUORUM_VOTERS": f"1@{own}"})
     cause = "the folder has the voters 1, 2 and 3, and controller.quorum.voters only 1. Nodes 2 " \
             "and 3 are missing. Start them"
     await_line(cluster, 1, cause)
     report = command(cluster, "status")
     assert report.returncode == 1 and cause in report.stdout
-    await_line(cluster, 1, f'missing="2@127.0.0.1:{cluster.port + 1001} (connection refused), 3@')
+    for node in 2, 3:
+        await_line(cluster, 1, f"{node}@{cluster.quorum_address(node)} (connection refused)")
     cluster.up_again()
     until(lambda: command(cluster, "status").returncode == 0, what="a status that is well")
 

@@ -1,0 +1,62 @@
+"""A full disk, a one-way link or a slow disk costs the writers at most 5 s.
+
+These use the cluster, the harms, the clients and all checks of a seed, with a plan of their own.
+"""
+import dataclasses
+import re
+import time
+
+import pytest
+
+from clients import ClientPlan
+from judge import ONE_HARM_S
+from nodes import Programs
+from plan import Act, draw
+from play import Play
+
+LASTS_S = 12
+SLOWEST = 0.999  # as a harm's choice: a sync takes 64 ms
+QUICK_S = 0.05  # a write that waits for the harmed node takes longer
+PAUSE_S_MAX = 1  # of a writer that nothing holds up
+PLAN = dataclasses.replace(
+    draw(1), nodes=3, voters=3, disks=1, hardware="cloud", settings={}, released=(),
+    clients=ClientPlan(replicas=3, min_isr=2, partitions=3), acts=(Act("one harm", (), 0),))
+
+
+class OneHarm(Play):
+    kind, is_controller = "", False
+
+    def _play(self, act):
+        controller = self.watch.latest.controller
+        first, second = (node for node in self.cluster.members if node != controller)
+        victim = self.cluster.nodes[controller if self.is_controller else first]
+        with self.harms.doing(self.kind, victim, second, SLOWEST):
+            time.sleep(LASTS_S)
+
+
+def cost_s(writes, harm):
+    """The time until one partition takes all its writes quickly again."""
+    held_up_until = last = harm.began_at
+    for write in (write for write in writes if harm.began_at < write.acked_at < harm.ended_at):
+        if write.acked_at - write.sent_at > QUICK_S or write.acked_at - last > PAUSE_S_MAX:
+            held_up_until = write.acked_at
+        last = write.acked_at
+    return (harm.ended_at if harm.ended_at - last > PAUSE_S_MAX else held_up_until) - harm.began_at
+
+
+@pytest.mark.parametrize("victim", ["controller", "broker"])
+@pytest.mark.parametrize("kind", ["full", "oneway", "slow"])
+def test_harm_costs_at_most_five_seconds(request, kind, victim):
+    binary = request.config.option.binary
+    play = OneHarm(PLAN, Programs(binary, binary, {}, lambda node, pid: None))
+    play.kind, play.is_controller = kind, victim == "controller"
+    play.run()
+    print(*play.story.lines, sep="\n")
+    assert not play.story.findings
+    harm, = play.story.harms
+    costs = [cost_s([write for write in play.clients.writes
+                     if (write.topic, write.partition) == ("idempotent", partition)], harm)
+             for partition in range(PLAN.clients.partitions)]
+    assert max(costs) <= ONE_HARM_S
+    logs = "".join(node.log.read_text() for node in play.cluster.nodes.values())
+    assert re.search("(demoting|fencing) a broker", logs), "the harm had no effect"

@@ -1,0 +1,128 @@
+"""The rules of docs/demotion.md that are about time. tests/harms has each harm on a real kernel."""
+import contextlib
+import re
+import time
+
+import pytest
+
+from load import Load
+from millrace_cluster import until
+from model import HANGS_IN_SYNCS, MODEL, MS
+
+DEMOTED, WELL = "demoting a broker", "a demoted broker is well again"
+PARTITIONS = 6
+CALM_S = 15  # so long nothing may happen
+
+
+def logged(cluster, event):
+    return [line for node in cluster.ids() for line in cluster.log(node).splitlines()
+            if re.search(event, line)]
+
+
+def slow_down(cluster, nodes, sync_ms):
+    for node in nodes:
+        cluster.disk(node).sync_ns = sync_ms * MS
+
+
+def plain_brokers(cluster):
+    return sorted(set(cluster.ids()) - {cluster.controller()})
+
+
+def partitions(cluster, topic):
+    return cluster.seen_by(cluster.controller(), topic).values()
+
+
+def has_left(cluster, node):
+    return all(node not in p.isr for p in partitions(cluster, "busy"))
+
+
+def stays_whole(cluster, topic, replicas):
+    end = time.monotonic() + CALM_S
+    while time.monotonic() < end:
+        assert {len(p.isr) for p in partitions(cluster, topic)} == {replicas}
+        time.sleep(0.2)
+
+
+@contextlib.contextmanager
+def writing(cluster, topic):
+    """All partitions still take writes at the end, and have each record once."""
+    with Load(cluster.bootstrap(), topic, PARTITIONS, rate=30) as load:
+        load.await_acks()
+        yield
+        load.await_acks(time.monotonic(), 5)
+    load.check(cluster.bootstrap())
+
+
+def busy(cluster):
+    return writing(cluster, cluster.create_topic("busy", PARTITIONS))
+
+
+def test_nobody_leaves_if_all_disks_are_slow(cluster):
+    with busy(cluster):
+        slow_down(cluster, cluster.ids(), 50)
+        stays_whole(cluster, "busy", 3)
+    assert not logged(cluster, DEMOTED)
+
+
+def test_a_slow_node_stays_if_the_detection_is_off_but_a_hung_one_leaves(make_cluster):
+    cluster = make_cluster(3, broker_slow_detection_enable="false")
+    node, _ = plain_brokers(cluster)
+    with busy(cluster):
+        slow_down(cluster, [node], 50)
+        stays_whole(cluster, "busy", 3)
+        assert not logged(cluster, DEMOTED)
+        cluster.disk(node).hangs = HANGS_IN_SYNCS
+        until(lambda: has_left(cluster, node), 3, "ISRs without it")
+
+
+@pytest.mark.parametrize("replicas, minimum", [(3, 3), (2, 1)])
+def test_slowness_shrinks_no_isr_below_its_minimum_or_below_two(cluster, replicas, minimum):
+    node, _ = plain_brokers(cluster)
+    cluster.create_topic("tight", PARTITIONS, replicas, min_insync_replicas=str(minimum))
+    with busy(cluster), writing(cluster, "tight"):
+        slow_down(cluster, [node], 50)
+        until(lambda: has_left(cluster, node), 5, "its leaving where it may")
+        stays_whole(cluster, "tight", replicas)
+
+
+def test_a_node_returns_later_the_second_time(cluster):
+    node, _ = plain_brokers(cluster)
+
+    def close(port):
+        for other in set(cluster.ids()) - {node}:
+            MODEL.links[other][node].closed_port = port
+
+    def await_next(event, limit_s):
+        count = len(logged(cluster, event))
+        until(lambda: len(logged(cluster, event)) > count, limit_s, event, pause_s=0.1)
+
+    with busy(cluster):
+        for wait_s in 5, 10:
+            close(cluster.port + node - 1)
+            await_next(DEMOTED, 5)
+            close(0)
+            mended_at = time.monotonic()
+            await_next(rf"{WELL}.* node_id={node}\b", wait_s + 2)
+            assert time.monotonic() - mended_at >= wait_s
+
+
+def test_a_controller_that_needs_long_to_begin_fences_no_healthy_broker(make_cluster):
+    """A broker that looks for a controller tries node 2 first, and would wait for it."""
+    cluster = make_cluster(3, controller_quorum_election_timeout_ms=2000,
+                           broker_session_timeout_ms=5000)
+    while (node := cluster.controller()) != 2:
+        cluster.stop(node)
+        cluster.start(node)
+    silent = "fencing a broker node_id={} reason=session_timeout"
+    slow_down(cluster, [1, 3], 450)
+    cluster.pause(2)
+    until(lambda: logged(cluster, silent.format(2)), 60, "the next controller", pause_s=0.5)
+    assert not logged(cluster, silent.format("[13]"))
+
+
+def test_voters_elect_a_leader_although_a_vote_takes_longer_than_the_election_timeout(cluster):
+    elected = "this node leads the quorum"
+    before = len(logged(cluster, elected))
+    slow_down(cluster, plain_brokers(cluster), 150)
+    cluster.kill(cluster.controller())
+    until(lambda: len(logged(cluster, elected)) > before, 20, "the next controller", pause_s=0.5)

@@ -1,0 +1,74 @@
+"""SIGTERM ends a node in time, whatever the others do."""
+import time
+
+import pytest
+
+from millrace_cluster import ScriptFailed
+from raw import api
+from raw.records import batch, batches
+
+PARTITIONS = 12
+STOP_S_MAX = 3
+
+
+def bounded_stop(cluster, node):
+    begin = time.monotonic()
+    cluster.stop(node)
+    assert time.monotonic() - begin < STOP_S_MAX
+
+
+def test_c11_stop_hands_nothing_to_a_follower_that_lacks_records(cluster):
+    """The follower is paused. A replica that lacks records acknowledged with acks=1 must not become
+    the next leader."""
+    cluster.create_on("lagging", [1, 2], min_insync_replicas="1")
+    kept = [b"first", b"second", b"third"]
+    with cluster.connect(1) as conn:
+        cluster.pause(2)
+        for value in kept: # the follower's waiting fetch may still get the first one
+            assert api.produce(conn, "lagging", batch([value]), acks=1).error == 0
+        bounded_stop(cluster, 1)
+    cluster.resume(2)
+    cluster.start(1)
+    cluster.await_isr("lagging", 2)
+    with cluster.connect(cluster.leader("lagging")) as conn:
+        found = api.fetch(conn, [("lagging", 0, 0)]).partitions[0]
+    assert [v for b in batches(found.records) for v in b.values()] == kept
+
+
+def test_stop_ends_while_another_node_stands_still(cluster):
+    cluster.create_topic("stands-still", PARTITIONS)
+    for paused, stopped in ((1, 2), (2, 3), (3, 1)):
+        cluster.pause(paused)
+        bounded_stop(cluster, stopped)
+        cluster.resume(paused)
+        cluster.start(stopped)
+        cluster.await_isr("stands-still", 3)
+
+
+def test_stop_ends_while_the_controller_stands_still(cluster):
+    controller = cluster.controller()
+    cluster.pause(controller)
+    bounded_stop(cluster, next(n for n in cluster.ids() if n != controller))
+    cluster.resume(controller)
+    cluster.up_again()
+
+
+def test_stop_ends_without_a_quorum(cluster):
+    for others in ("kill", "pause"):
+        for node in (1, 2):
+            cluster.wanted_down.add(node)
+            cluster.run(others, node)
+        bounded_stop(cluster, 3)
+        for node in (1, 2):
+            if others == "pause":
+                cluster.run("resume", node)
+        cluster.up_again()
+
+
+def test_stop_ends_a_node_that_has_not_found_its_cluster(make_cluster):
+    cluster = make_cluster(3)
+    for node in (1, 2, 3):
+        cluster.kill(node)
+    with pytest.raises(ScriptFailed, match="not ready"):
+        cluster.run("--timeout", 1, "start", 1)
+    bounded_stop(cluster, 1)
