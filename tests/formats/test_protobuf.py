@@ -110,10 +110,22 @@ def test_a_refused_schema_has_a_place_and_a_reason(parse):
         ("message M { optional uint32 a = 1 [default = -1]; }", "not a value of the type uint32"),
         ("message M { option deprecate = true; }", "has no option 'deprecate'"),
         ("message M { option deprecated = 'yes'; }", "needs a value of the type bool"),
+        (P3 + "option features.enum_type = OPEN;", "proto2 and proto3 have no option 'features'"),
         ("import 'a.proto';", 'the import "a.proto" is unknown; register that file'),
     ]:
         with refused(reason):
             parse(text)
+
+
+@pytest.mark.parametrize("text", [
+    "", "message M { reserved 5 to 2000000000; }",
+    "option (x) = { # why\n a: 1 #\n }; option (confluent.file_meta) = {};",
+    "message M { option deprecated_legacy_json_field_conflicts = true; "
+    "M a = 1 [json_name = 'x']; M b = 2 [json_name = 'x']; }",
+    "import 'google/protobuf/descriptor.proto'; message M { google.protobuf.FeatureSet f = 1; }"])
+def test_rare_forms_that_protoc_compiles_are_taken(parse, text):
+    for form in "printed", "normalized", "serialized":
+        assert parse(parse(P3 + text).print(form)).print(form) == parse(P3 + text).print(form)
 
 
 @pytest.mark.parametrize("flawed", [

@@ -11,7 +11,7 @@ from driver import Refused
 from google.protobuf import descriptor_pb2, descriptor_pool, json_format, unknown_fields
 from google.protobuf.message import DecodeError
 from google.protobuf.message_factory import GetMessageClass
-from google.protobuf.wrappers_pb2 import BytesValue
+from google.protobuf.wrappers_pb2 import BytesValue, Int32Value
 from protobuf_random import NOTES, SCALARS, RandomFile, fill
 
 
@@ -75,6 +75,18 @@ def test_a_file_its_descriptor_and_all_their_forms_normalize_alike(driver, rng, 
                 again = parse(driver, schema.print(form))
                 assert again.print("normalized") == first.print("normalized"), text
                 assert again.reads(first) and first.reads(again)
+
+
+def test_an_any_in_an_option_may_be_written_out(driver, protoc):
+    text = """syntax = "proto3"; package shop; import "google/protobuf/any.proto";
+        import "google/protobuf/descriptor.proto"; message Note { string s = 1; }
+        extend google.protobuf.FileOptions { google.protobuf.Any extra = 5000; }
+        option (extra) = { [type.googleapis.com/shop.Note] { s: "x" } };"""
+    ours, ((file,), _) = parse(driver, text), protoc([text])
+    for other in file, ours.print(), ours.print("normalized"):
+        assert parse(driver, other).print("normalized") == ours.print("normalized")
+    with pytest.raises(Refused, match="needs a known message"):
+        parse(driver, text.replace("/shop.Note", "/shop.None"))
 
 
 def test_a_damaged_file_is_refused_if_protoc_or_python_refuses_it(driver, rng, protoc):
@@ -193,7 +205,8 @@ def test_after_a_compatible_change_python_reads_every_field_that_both_have(drive
 
 
 def library_files():
-    for package in ("google.protobuf", "google.type", "confluent_kafka.schema_registry.confluent",
+    for package in ("google.protobuf", "google.protobuf.compiler", "google.type",
+                    "confluent_kafka.schema_registry.confluent",
                     "confluent_kafka.schema_registry.confluent.type"):
         for module in pkgutil.iter_modules(importlib.import_module(package).__path__):
             if module.name.endswith("_pb2"):
@@ -204,7 +217,8 @@ def library_files():
 
 def values_of_field_1(rng, kind):
     if hasattr(kind, "values"):
-        return [bytes([8, value.number]) for value in kind.values]
+        return [Int32Value(value=value.number).SerializeToString() or b"\x08\0"
+                for value in kind.values]
     records = [fill(rng, GetMessageClass(kind)(), -1) for _ in range(5)]
     return [BytesValue(value=record.SerializeToString()).SerializeToString() for record in records]
 
@@ -215,8 +229,6 @@ def test_the_built_in_files_agree_with_those_of_the_clients(driver, rng):
     originals = {name: base64.b64encode(file.serialized_pb) for name, file in files.items()}
     for name, file in files.items():
         parse(driver, driver.parse("PROTOBUF", originals[name]).print())
-        if name == "google/protobuf/descriptor.proto":  # ours lacks what editions have added
-            continue
         for kind in [*file.message_types_by_name.values(), *file.enum_types_by_name.values()]:
             text = f'import "{name}"; message M {{ repeated {kind.full_name} f = 1; }}'
             ours, theirs = parse(driver, text), driver.parse("PROTOBUF", text, originals)

@@ -58,6 +58,7 @@ enum {
     METHOD_STREAMS = 5, /* likewise */
 
     OPTION_MAP_ENTRY = 7,
+    OPTION_JSON_CONFLICTS = 11,
     OPTION_PACKED = 2,
     OPTION_ALLOW_ALIAS = 2,
 };

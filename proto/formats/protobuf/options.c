@@ -26,7 +26,8 @@ struct interpreter {
 
 static bool bool_parse(struct slice word, uint64_t *out)
 {
-    static const char *const WORDS[] = {"false", "true", "False", "True", "f", "t", "0", "1"};
+    static const char *const WORDS[] = {"false", "true", "False", "True", "f",
+                                        "t",     "0",    "1",     "0x0",  "0x1"};
     for (size_t i = 0; i < ARRAY_COUNT(WORDS); i++) {
         if (slice_equals_text(word, WORDS[i])) {
             *out = i % 2;
@@ -170,15 +171,40 @@ static void encode_value(struct interpreter *in, const struct pb_field *f,
     }
 }
 
+/* [type.googleapis.com/shop.Note] { … } gives both fields of an Any. */
+static void encode_any(struct interpreter *in, const struct pb_option *o)
+{
+    const struct pb_message *m = pb_any_type(in->b->schema, o->name);
+    if (m == NULL || o->shape != PB_BRACES) {
+        PB_FLAW(in->b, o->place, "the Any '%.*s' needs a known message, and a value in braces",
+                PB_ARG(o->name));
+        return;
+    }
+    pb_put_bytes(&in->bytes, 1, o->name);
+    struct pb_opened opened = pb_open(&in->bytes, 2, PB_WIRE_SIZED);
+    PB_FOR_EACH (part, o->parts)
+        encode_option(in, m, part);
+    pb_close(&in->bytes, opened);
+}
+
 static void encode_option(struct interpreter *in, const struct pb_message *m,
                           const struct pb_option *o)
 {
     const struct pb_field *f = field_for(in, m, o);
     if (f != NULL)
         encode_value(in, f, o);
+    else if (o->custom && m->known != NULL && m->known->form == PB_AS_ANY &&
+             memchr(o->name.data, '/', o->name.size) != NULL)
+        encode_any(in, o);
     else
         PB_FLAW(in->b, o->place, "%.*s has no option '%.*s'", PB_ARG(m->decl.full_name),
                 PB_ARG(o->name));
+}
+
+/* descriptor.proto has these two beside the options, but proto2 and proto3 cannot set them. */
+static bool is_withheld(struct slice name)
+{
+    return slice_equals_text(name, "features") || slice_equals_text(name, "uninterpreted_option");
 }
 
 /* --- From bytes to text --- */
@@ -240,7 +266,7 @@ static void decode_options(struct interpreter *in, const struct pb_message *m, s
         int32_t number = in->stack.all.items[rest.first].number;
         const struct pb_field *f = pb_field_find(m, number);
         struct pb_span run = pb_take_run(&in->stack, &rest, number);
-        if (f != NULL)
+        if (f != NULL && (depth > 0 || f->extend != NULL || !is_withheld(f->decl.name)))
             decode_field(in, f, run, parent, depth);
     }
     pb_release(&in->stack, all);
@@ -255,6 +281,8 @@ static void interpret(struct interpreter *in, const struct pb_message *m,
     PB_FOR_EACH (o, options->written.parts) {
         if (o->custom && extension_find(in, o->name) == NULL)
             PB_PUSH(b->arena, options->canonical.parts, o);
+        else if (!o->custom && is_withheld(o->name))
+            PB_FLAW(b, o->place, "proto2 and proto3 have no option '%.*s'", PB_ARG(o->name));
         else
             encode_option(in, m, o);
     }

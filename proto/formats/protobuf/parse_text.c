@@ -19,8 +19,10 @@ static void read_option_name(struct pb_tokens *t, struct pb_option *o, bool in_b
 {
     o->custom = pb_accept(t, in_braces ? "[" : "(");
     o->name = (o->custom ? pb_expect_dotted : pb_expect_word)(t, "the name of an option");
-    if (o->custom && pb_sees(t, "/"))
-        pb_fail(t->b, o->place, "write an Any in an option with its fields type_url and value");
+    while (o->custom && in_braces && pb_spend(t->b, o->name.size) && pb_accept(t, "/")) {
+        struct slice rest = pb_expect_dotted(t, "the name of a message"); /* the URL of an Any */
+        o->name = arena_printf(t->b->arena, "%.*s/%.*s", SLICE_ARG(o->name), SLICE_ARG(rest));
+    }
     if (o->custom)
         pb_expect(t, in_braces ? "]" : ")");
 }

@@ -68,7 +68,8 @@ static void put_ranges(struct buffer *out, int32_t number, struct pb_ranges rang
             continue;
         struct pb_opened opened = pb_open(out, number, PB_WIRE_SIZED);
         pb_put_number(out, RANGE_START, range->first);
-        pb_put_number(out, RANGE_END, (int64_t)range->last + of_message);
+        pb_put_number(out, RANGE_END,
+                      of_message ? MIN(range->last, PB_NUMBER_MAX) + 1 : range->last);
         put_options(out, RANGE_OPTIONS, &range->decl);
         pb_close(out, opened);
     }

@@ -109,7 +109,7 @@ static const void *parse(struct arena *arena, const struct schema_source *source
     b->root = pb_new(b, sizeof(*b->root));
     b->schema = pb_new(b, sizeof(*b->schema));
     b->schema->file = load_file(&l, SLICE_NULL, source->text, 0);
-    if (b->file->decls.count == 1 && b->file->imports.count == 0)
+    if (b->file->decls.count == 1 && b->file->imports.count == 0 && !b->file->is_proto3)
         pb_fail(b, (struct pb_place){0}, "the schema declares nothing");
     if (!b->failed)
         import_options(&l);

@@ -31,9 +31,10 @@ static void sort_ranges(struct pb_build *b, const struct pb_decl *owner, struct 
     const struct pb_range *before = NULL;
     PB_FOR_EACH (range, *all) {
         const char *reason = NULL;
+        int32_t highest = range->reserved ? range->first : range->last; /* as protoc has it */
         if (range->first > range->last)
             reason = "ends before it begins";
-        else if (owner->kind == PB_IS_MESSAGE && (range->first < 1 || range->last > PB_NUMBER_MAX))
+        else if (owner->kind == PB_IS_MESSAGE && (range->first < 1 || highest > PB_NUMBER_MAX))
             reason = "must lie within 1 to 536870911";
         else if (before != NULL && range->first <= before->last)
             reason = "overlaps another one";
@@ -110,7 +111,8 @@ static void check_message(struct pb_build *b, struct pb_message *m)
     sort_ranges(b, &m->decl, &m->sorted_ranges);
     if (m->is_map_entry)
         check_map_entry(b, m);
-    if (b->file->is_proto3)
+    if (b->file->is_proto3 &&
+        !pb_flag(&m->decl, "deprecated_legacy_json_field_conflicts", OPTION_JSON_CONFLICTS, false))
         check_json_names(b, m);
     if (b->file->is_proto3 && m->extension_ranges.count > 0)
         refuse_if_new(b, &m->decl, "cannot have extension ranges in proto3");

@@ -26,11 +26,12 @@ static void skip_blanks_and_comments(struct pb_tokens *t)
     for (;;) {
         while (isspace(peek(t, 0)))
             skip(t, 1);
-        if (peek(t, 0) != '/' || (peek(t, 1) != '/' && peek(t, 1) != '*'))
+        bool is_hash = peek(t, 0) == '#'; /* as in the value of an option */
+        if (!is_hash && (peek(t, 0) != '/' || (peek(t, 1) != '/' && peek(t, 1) != '*')))
             return;
-        struct slice closing = peek(t, 1) == '/' ? SLICE("\n") : SLICE("*/");
+        struct slice closing = is_hash || peek(t, 1) == '/' ? SLICE("\n") : SLICE("*/");
         struct pb_place start = t->place_at;
-        skip(t, 2);
+        skip(t, is_hash ? 1 : 2);
         while (t->at < t->end &&
                !(*t->at == closing.data[0] && (closing.size == 1 || peek(t, 1) == '/')))
             skip(t, 1);
