@@ -18,6 +18,16 @@ def text(rng):
     return "".join(rng.choices('abcdefgh "\\/\n\0\x1f\x7fé€😀', k=rng.choice([0, 1, 5, 20])))
 
 
+class Branch:
+    """The shown value of a union. It equals the value with its wrapper, and without."""
+
+    def __init__(self, name, shown):
+        self.name, self.shown = name, shown
+
+    def __eq__(self, other):
+        return other in (self.shown, {self.name: self.shown})
+
+
 class Schemas:
     """Makes one schema, and knows its named types."""
 
@@ -97,7 +107,7 @@ class Schemas:
         if isinstance(part, list):
             branch = "null" if depth < 0 and "null" in part else rng.choice(part)
             value, shown = self.value(branch, depth)
-            return (self.name_of(branch), value), shown
+            return (self.name_of(branch), value), Branch(self.name_of(branch), shown)
         if isinstance(part, str):
             part = self.named.get(part, {"type": part})
         kind, count = part["type"], rng.randrange(3)

@@ -33,6 +33,7 @@ def avro(driver):
 MONEY = logical("bytes", "decimal", precision=5, scale=2)
 MILLIS = logical("long", "timestamp-millis")
 COLOR = {"type": "enum", "name": "Color", "symbols": ["RED", "BLUE"]}
+MAP = {"type": "map", "values": "string"}
 
 
 @pytest.mark.parametrize("schema, body, text", [
@@ -52,6 +53,18 @@ COLOR = {"type": "enum", "name": "Color", "symbols": ["RED", "BLUE"]}
     (["double", "long"], "0202", "1"),
     (["bytes", "long", "string"], "04 0831323334", '"1234"'),
     ([record("A", a="int", b=("int", 0)), record("B", a="int")], "0202", '{"a":1}'),
+    ([record("Paid", id="int"), record("Refunded", id="int")], "000e", '{"id":7}'),
+    ([record("Paid", id="int"), record("a.Refunded", id="int")], "020e", '{"a.Refunded":{"id":7}}'),
+    (array(["string", "bytes"]), "04 000261 020261 00", '["a",{"bytes":"YQ=="}]'),
+    (["int", "long"], "020a", '{"long":5}'),
+    (["float", "double"], "000000c03f", '{"float":1.5}'),
+    (["string", "double"], "02000000000000f87f", '{"double":"NaN"}'),
+    (["string", COLOR], "0200", '{"Color":"RED"}'),
+    ([record("E"), MAP], "0200", '{"map":{}}'),
+    (["string", MAP], "000261", '"a"'),
+    (["string", MAP], "02 02 0c737472696e67 0261 00", '{"map":{"string":"a"}}'),
+    (["null", MAP], "02 02 066d6170 0261 00", '{"map":"a"}'),
+    (["null", record("A", null="null")], "02", '{"A":{"null":null}}'),
 ])
 def test_values_look_as_people_write_them(avro, schema, body, text):
     assert avro(schema).decode(bytes.fromhex(body)) == text
@@ -62,6 +75,11 @@ def test_values_look_as_people_write_them(avro, schema, body, text):
     (array(MONEY), '["1.5", 1e+2, 1.2300, -0]', "[1.50,100.00,1.23,0.00]"),
     (MILLIS, '"2024-03-01 00:30:00+01:00"', '"2024-02-29T23:30:00.000Z"'),
     ("long", '"9007199254740993"', "9007199254740993"),
+    (array("long"), "[1.0, 1e3, -9223372036854775808.0]", "[1,1000,-9223372036854775808]"),
+    (record(a=["null", record("B", b=["int", "long", "string"])]), '{"a":{"b":2e10}}',
+     '{"a":{"b":20000000000}}'),
+    (["long", "double"], "1.0", "1.0"),
+    ([record("A", x="long"), record("B", x="double")], '{"x":1.0}', '{"x":1.0}'),
     (["float", "double"], "16777217", "16777217.0"),
     (["null", "string"], '{"string": "a"}', '"a"'),
     (record(a=(MONEY, "ÿ"), b=(["null", "int"], 3)), "{}", '{"a":-0.01,"b":3}'),
@@ -78,6 +96,8 @@ def test_other_spellings_are_encoded(avro, schema, given, shown):
     (MONEY, "1.005", "3 digits before the point and 2 behind"),
     (MONEY, "1000", "3 digits before"),
     ("long", "9223372036854775808", "does not fit"),
+    ("long", "1.5", "does not fit"),
+    ("int", "3e9", "does not fit"),
     ("float", "1e39", "does not fit"),
     (["null", MILLIS], '"2023-02-29T00:00:00Z"', "timestamp-millis such as"),
     (MILLIS, '"2024-02-29T00:00:00.0001Z"', "does not fit"),
@@ -183,5 +203,8 @@ def test_small_input_causes_no_large_work(avro, driver):
     assert "too deeply" in deep.obstacles(deep)[0]
     with refused("bytes as JSON"):
         avro(array({**COLOR, "symbols": ["A" * 1000]})).decode(b"\2\0" * 20000 + b"\0")
+    twins = avro(array([record(f"T{i}", a="int") for i in range(3000)]))
+    body = b"\xa0\x9c\1" + b"\xee\x2e\0" * 10000 + b"\0"  # 10,000 of the last branch
+    assert twins.decode(body).count("T2999") == 10000
     with refused("bytes of memory"):
         avro({**record("a" * 1000 + ".R"), "aliases": ["b"] * 100000})

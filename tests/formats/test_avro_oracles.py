@@ -10,7 +10,7 @@ import struct
 import avro_jars
 import fastavro
 import pytest
-from avro_random import Schemas, changed, parts_of
+from avro_random import Schemas, changed
 from driver import Driver, Refused
 
 HERE = pathlib.Path(__file__).resolve().parent
@@ -83,10 +83,6 @@ def written(schema, value):
     return out.getvalue()
 
 
-def read(schema, body):
-    return fastavro.schemaless_reader(io.BytesIO(body), schema)
-
-
 def exact(text):
     return json.loads(text, parse_float=decimal.Decimal)
 
@@ -96,20 +92,43 @@ def test_records_of_fastavro_are_decoded_and_encoded(driver, rng):
         made = Schemas(rng)
         schema = {"type": "array", "items": made.root}
         ours, theirs = driver.parse("AVRO", schema), fastavro.parse_schema(schema)
-        has_unions = any(isinstance(part.get(key), list) for part in parts_of(schema)
-                         for key in ("type", "items", "values"))
         for _ in range(4):
             value, shown = made.value(made.root)
             body = written(theirs, [value])
             ours.check(body)
             text = ours.decode(body)
             assert exact(text) == [shown], json.dumps(schema)
-            again = ours.encode(text)
-            assert exact(ours.decode(again)) == [shown]
-            if not has_unions:  # another branch may show the same
-                assert read(theirs, again) == read(theirs, body)
+            assert ours.encode(text) == body, f"{text} {json.dumps(schema)}"
             with pytest.raises(Refused):
                 ours.check(body[:rng.randrange(len(body))])
+
+
+def test_branches_that_look_alike_are_kept_and_named_only_if_they_must_be(driver, rng):
+    def named(kind, name, **more):
+        return {"type": kind, "name": name, **more}
+
+    def twin(name, kind):
+        return named("record", name, fields=[{"name": rng.choice(["id", "long"]), "type": kind}])
+
+    wrapped = 0
+    for _ in range(600):
+        branches = rng.sample([
+            "null", "int", "long", "float", "double", "bytes", "string", twin("A", "long"),
+            twin("B", rng.choice(["int", ["long", "string", "bytes"]])),
+            {"type": "map", "values": rng.choice(["long", ["int", "long"]])},
+            named("fixed", "F", size=16),
+            named("enum", "E", symbols=list("ABC")), named("enum", "G", symbols=list("CBA"))], 5)
+        made = Schemas(rng)
+        made.named = {part["name"]: part for part in branches if "name" in part}
+        ours = driver.parse("AVRO", branches)
+        value, shown = made.value(branches)
+        body = written(branches, value)
+        text = ours.decode(body)
+        assert exact(text) == shown and ours.encode(text) == body, (branches, text)
+        if exact(text) != shown.shown:
+            wrapped += 1
+            assert ours.encode(text.partition(":")[2][:-1]) != body, (branches, text)
+    assert 50 < wrapped < 300
 
 
 @pytest.mark.parametrize("kind", ["float", "double"])

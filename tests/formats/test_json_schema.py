@@ -42,6 +42,16 @@ def test_a_record_must_be_json_but_need_not_fit(driver):
                 step(body)
 
 
+def test_a_decoded_record_is_encoded_as_an_equal_value(driver, rng):
+    schema = driver.parse("JSON", {})
+    odd = ["\0\x1f\x7f\"\\/", "é€😀\u2028", 2**64 + 1, -0.0, 1e-300, 0.1, {"": []}]
+    for _ in range(300):
+        value = [record(rng), {rng.choice(odd[:2]): rng.choice(odd)}]
+        body = json.dumps(value, ensure_ascii=rng.random() < 0.5, indent=rng.choice([None, 1]))
+        again = schema.encode(schema.decode(body.encode()))
+        assert repr(json.loads(again)) == repr(value)
+
+
 def test_checking_a_record_needs_no_memory_for_its_values(driver):
     driver.parse("JSON", {}).check(b"[" + b"0," * 1_200_000 + rb'{"\n":"a\tb"}]')
 

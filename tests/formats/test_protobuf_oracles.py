@@ -1,5 +1,6 @@
 """Random schemas, changes and records, compared with protoc and with Python's protobuf."""
 import base64
+import contextlib
 import importlib
 import json
 import pkgutil
@@ -138,12 +139,15 @@ def test_records_are_decoded_and_encoded_as_python_does_it(driver, rng, protoc):
         body = record.SerializeToString() + rng.choice([b"", other.SerializeToString()])
         record.ParseFromString(body)
         ours = schema.decode(indexes + body)
-        assert json.loads(ours) == rounded(their_json(record))
+        shown = json.loads(ours)
+        assert shown.pop("@type", name) == name and shown == rounded(their_json(record))
         assert schema.record_name(body, indexes) == name
         for text in (ours, json_format.MessageToJson(record)):
             encoded = schema.encode(text, name)
             assert encoded.startswith(indexes) and len(encoded) == len(indexes) + record.ByteSize()
             assert record.FromString(encoded[len(indexes):]) == record
+        with contextlib.suppress(Refused):  # without the name, it never becomes another message
+            assert schema.encode(ours).startswith(indexes), ours
 
 
 def test_a_damaged_record_passes_only_if_python_reads_it(driver, rng, protoc):

@@ -103,5 +103,9 @@ bool avro_decode(const void *parsed, struct schema_record record, struct buffer 
 const struct avro_type *avro_branch_of(const struct avro_type *t, struct slice body);
 bool avro_encode(const void *parsed, struct slice message, const struct json *value,
                  struct buffer *out, struct buffer *why);
+/* Whether avro_encode() takes this JSON text for the branch `m` of the union `t`. It adds to
+ * *steps, and says no once they are used up. */
+bool avro_text_means(const struct avro_type *t, const struct avro_member *m, struct slice text,
+                     size_t *steps);
 /* Checks the defaults of a record's fields, and adds to *steps. */
 bool avro_defaults_fit(const struct avro_type *t, size_t *steps, struct buffer *why);

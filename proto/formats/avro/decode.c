@@ -13,6 +13,7 @@
 struct decoder {
     const uint8_t *at, *end;
     size_t steps_left;
+    size_t trial_steps; /* of finding out which branches need their name */
     int depth;
     const struct avro_path *path;
     struct buffer *why;
@@ -22,6 +23,7 @@ struct decoder {
 
 static bool nested_check(struct decoder *d, const struct avro_type *t);
 static bool nested_write(struct decoder *d, const struct avro_type *t, struct buffer *json);
+static bool union_write(struct decoder *d, const struct avro_type *t, struct buffer *json);
 
 INLINE bool take_long(struct decoder *d, int64_t *out)
 {
@@ -143,6 +145,8 @@ INLINE bool value_walk(struct decoder *d, const struct avro_type *t, struct buff
     struct slice bytes = SLICE("null");
     bool good = true;
     if (t->kind == AVRO_UNION) {
+        if (json != NULL)
+            return union_write(d, t, json);
         if ((m = take_member(d, t)) == NULL)
             return false;
         t = m->type;
@@ -257,6 +261,33 @@ static bool nested_write(struct decoder *d, const struct avro_type *t, struct bu
     bool good = nested_walk(d, t, json);
     json_close(json, t->kind == AVRO_ARRAY ? ']' : '}');
     return good;
+}
+
+/* Turns the value that begins at `start` into {"name":value}. */
+static void wrap(struct buffer *json, size_t start, struct slice name)
+{
+    struct buffer head = {0};
+    json_open(&head, '{');
+    json_key_slice(&head, name);
+    buffer_reserve(json, head.size);
+    memmove(json->data + start + head.size, json->data + start, json->size - start);
+    memcpy(json->data + start, head.data, head.size);
+    json->size += head.size;
+    json_close(json, '}');
+    buffer_deinit(&head);
+}
+
+/* A value gets the name of its branch only if it would be encoded as another branch without. */
+static bool union_write(struct decoder *d, const struct avro_type *t, struct buffer *json)
+{
+    const struct avro_member *m = take_member(d, t);
+    size_t start = json->size;
+    if (m == NULL || !value_walk(d, m->type, json))
+        return false;
+    start += json->data[start] == ',';
+    if (!avro_text_means(t, m, slice_of(json->data + start, json->size - start), &d->trial_steps))
+        wrap(json, start, m->name);
+    return true;
 }
 
 static struct decoder decoder_of(struct slice body, struct buffer *why)

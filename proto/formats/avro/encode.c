@@ -7,6 +7,7 @@
 
 #include "proto/base/vec.h"
 #include "proto/formats/avro/avro.h"
+#include "proto/formats/decimal.h"
 
 enum notation {
     READABLE,
@@ -64,6 +65,19 @@ static void sized_put(struct encoder *e, struct slice bytes)
     buffer_append_slice(e->out, bytes);
 }
 
+/* 1.0 and 1e3 are whole numbers, but only where no branch for real numbers could still take
+ * them. */
+static bool whole_read(const struct encoder *e, struct slice text, int64_t max, int64_t *out)
+{
+    __int128 number;
+    if (slice_to_number(text, -max - 1, max, out))
+        return true;
+    if (e->notation != READABLE || e->trials > 0 || !decimal_read_whole(text, &number))
+        return false;
+    *out = (int64_t)number;
+    return number >= -max - 1 && number <= max;
+}
+
 /* A long may be a string, since JavaScript has no number for a large one. */
 static bool whole_put(struct encoder *e, const struct avro_type *t, const struct json *value)
 {
@@ -72,7 +86,7 @@ static bool whole_put(struct encoder *e, const struct avro_type *t, const struct
     if (is_text && t->logical != NULL)
         good = avro_time_read(t, value->text, &number);
     else if (value->kind == JSON_NUMBER || (is_text && t->kind == AVRO_LONG))
-        good = slice_to_number(value->text, -max - 1, max, &number);
+        good = whole_read(e, value->text, max, &number);
     long_put(e, number);
     return good;
 }
@@ -260,9 +274,31 @@ static bool branch_put(struct encoder *e, const struct avro_type *t, const struc
     return good;
 }
 
-/* If none fits, *nearest is the one that came farthest, or NULL if several came as far. */
-static bool branches_try(struct encoder *e, const struct avro_type *t, const struct json *value,
-                         const struct avro_member **nearest)
+/* Whether the type takes any JSON of this kind. */
+static bool may_take(const struct avro_type *t, enum json_kind kind)
+{
+    switch (kind) {
+    case JSON_NULL:
+        return t->kind == AVRO_NULL;
+    case JSON_NUMBER:
+        return (t->kind >= AVRO_INT && t->kind <= AVRO_DOUBLE) || t->precision > 0;
+    case JSON_STRING:
+        return (t->kind >= AVRO_INT && t->kind <= AVRO_STRING) || t->kind >= AVRO_ENUM;
+    case JSON_LIST:
+        return t->kind == AVRO_ARRAY;
+    case JSON_MAP:
+        return t->kind == AVRO_MAP || t->kind == AVRO_RECORD ||
+               (t->kind == AVRO_FIXED && t->logical != NULL);
+    default:
+        return t->kind == AVRO_BOOLEAN;
+    }
+}
+
+/* Returns the branch that fits. If none does, *nearest is the one that came farthest, or NULL if
+ * several came as far. */
+static const struct avro_member *branches_try(struct encoder *e, const struct avro_type *t,
+                                              const struct json *value,
+                                              const struct avro_member **nearest)
 {
     size_t most = 0, count = json_count(value);
     e->steps += t->count / 4;
@@ -272,29 +308,83 @@ static bool branches_try(struct encoder *e, const struct avro_type *t, const str
         if ((e->notation == READABLE ? round_of(m->type, value, count) : 0) != i / t->count)
             continue;
         if (branch_put(e, t, m, value))
-            return true;
+            return m;
         if (m->type->kind != AVRO_NULL && e->steps - before >= most) {
             *nearest = e->steps - before > most ? m : NULL;
             most = e->steps - before;
         }
     }
-    return false;
+    return NULL;
 }
 
-/* A value may also name its branch, as in Avro's own JSON: {"string": "a"}. */
+/* A value may name its branch, as in Avro's own JSON: {"string": "a"}. */
+static const struct avro_member *branch_named(const struct encoder *e, const struct avro_type *t,
+                                              const struct json *value)
+{
+    bool has_one = value->kind == JSON_MAP && value->first != NULL && value->first->next == NULL;
+    return has_one && e->notation == READABLE ? avro_member_find(t, value->first->key) : NULL;
+}
+
 static bool union_put(struct encoder *e, const struct avro_type *t, const struct json *value)
 {
-    const struct avro_member *nearest = NULL, *named = NULL;
+    const struct avro_member *nearest = NULL, *named = branch_named(e, t, value);
     e->trials++;
-    bool good = branches_try(e, t, value, &nearest);
+    bool good = (named != NULL && branch_put(e, t, named, value->first)) ||
+                branches_try(e, t, value, &nearest) != NULL;
     e->trials--;
-    if (good)
-        return true;
-    if (e->notation == READABLE && value->kind == JSON_MAP && json_count(value) == 1)
-        named = avro_member_find(t, value->first->key);
+    if (good || !reports(e))
+        return good;
     if (named != NULL)
         return branch_put(e, t, named, value->first);
-    return nearest != NULL && reports(e) ? branch_put(e, t, nearest, value) : misfit(e, t, value);
+    if (nearest == NULL && value->kind == JSON_NUMBER)
+        nearest = avro_member_find(t, SLICE("long")) ?: avro_member_find(t, SLICE("int"));
+    return nearest != NULL ? branch_put(e, t, nearest, value) : misfit(e, t, value);
+}
+
+/* Most values need no trial, such as those of ["null", "string"]. */
+static bool may_be_mistaken(const struct avro_type *t, const struct avro_member *m,
+                            struct slice text)
+{
+    static const char FIRST_BYTES[] = {
+        [JSON_NULL] = 'n',   [JSON_FALSE] = 'f', [JSON_TRUE] = 't', [JSON_NUMBER] = '0',
+        [JSON_STRING] = '"', [JSON_LIST] = '[',  [JSON_MAP] = '{'};
+    const char *first = memchr(FIRST_BYTES, text.data[0], sizeof(FIRST_BYTES));
+    enum json_kind kind = first != NULL ? (enum json_kind)(first - FIRST_BYTES) : JSON_NUMBER;
+    FOR_EACH (other, t->members, t->count)
+        if (other != m && may_take(other->type, kind))
+            return true;
+    struct slice key;
+    if (kind != JSON_MAP || text.size == 2)
+        return false;
+    text = slice_of(text.data + 2, text.size - 2);
+    slice_next(&text, '"', &key);
+    return memchr(key.data, '\\', key.size) != NULL || avro_member_find(t, key) != NULL;
+}
+
+bool avro_text_means(const struct avro_type *t, const struct avro_member *m, struct slice text,
+                     size_t *steps)
+{
+    *steps += t->count / 16;
+    if (t->count >= 16 && *steps > AVRO_ENCODE_STEPS_MAX)
+        return false;
+    if (!may_be_mistaken(t, m, text))
+        return true;
+    *steps += text.size / 16;
+    if (*steps > AVRO_ENCODE_STEPS_MAX)
+        return false;
+    struct arena arena;
+    struct buffer out = {0}, why = {0};
+    struct encoder e = {.out = &out, .why = &why, .steps = *steps, .trials = 1};
+    arena_init(&arena, SCHEMA_MEMORY_MAX);
+    const struct json *value = format_json_read(&arena, text, &why);
+    const struct avro_member *nearest, *named = value != NULL ? branch_named(&e, t, value) : NULL;
+    bool means = value != NULL && (named == NULL || !branch_put(&e, t, named, value->first)) &&
+                 branches_try(&e, t, value, &nearest) == m;
+    *steps = e.steps;
+    arena_deinit(&arena);
+    buffer_deinit(&out);
+    buffer_deinit(&why);
+    return means;
 }
 
 static bool is_within_limits(struct encoder *e)

@@ -1,7 +1,11 @@
 /* Writes a record as JSON. It is checked first, so only a limit can stop the writing. */
+#include <math.h>
+
 #include "proto/base/base64.h"
 #include "proto/base/utf8.h"
 #include "proto/formats/protobuf/record_internal.h"
+
+#define VALUE_NUMBER 2 /* the field number_value of google.protobuf.Value */
 
 struct decoder {
     const struct pb_schema *schema;
@@ -94,11 +98,22 @@ static void show_key(struct buffer *json, enum pb_type type, struct pb_item key)
         json_text(json, key.value != 0 ? SLICE("true") : SLICE("false"));
     else if (type != PB_STRING)
         show_integer(json, pb_integer_decode(type, key.value), true);
-    else if (utf8_is_valid(limited(key)))
-        json_text(json, limited(key));
     else
-        show_base64(json, limited(key));
+        json_text(json, limited(key));
     buffer_append(json, ":", 1);
+}
+
+/* In proto2 a string may have any bytes, but a key of JSON may not. */
+static bool has_text_keys(struct decoder *d, const struct pb_message *m, struct pb_span run)
+{
+    const struct pb_field *f = m->by_number.items[0];
+    bool all = true;
+    for (size_t i = run.first; all && f->type == PB_STRING && !f->needs_utf8 && i < run.end; i++) {
+        struct pb_item key;
+        pb_release(&d->stack, gather_entry(d, m, i, &key, &(struct pb_span){0}));
+        all = utf8_is_valid(pb_item_bytes(key));
+    }
+    return all;
 }
 
 /* The entries are sorted, so that the last one of each key can be found. */
@@ -135,7 +150,7 @@ static void show_field(struct decoder *d, const struct pb_field *f, struct pb_sp
 {
     if (f->label != PB_REPEATED) {
         show_value(d, f, pb_last(&d->stack, run), run);
-    } else if (pb_is_map(f)) {
+    } else if (pb_is_map(f) && has_text_keys(d, f->target.message, run)) {
         show_map(d, f->target.message, run);
     } else {
         json_open(d->json, '[');
@@ -211,8 +226,48 @@ static bool show_known(struct decoder *d, const struct pb_message *m, struct pb_
         return show_any(d, items);
     if (last > 0 && d->stack.all.items[items.first].number != last)
         return false;
+    if (m->known->form == PB_AS_VALUE && last == VALUE_NUMBER &&
+        !isfinite(pb_real_decode(PB_DOUBLE, pb_last(&d->stack, items).value)))
+        return false; /* "NaN" would be a string */
     show_field(d, pb_field_find(m, MAX(last, 1)), items);
     return true;
+}
+
+static bool has_shown_keys(const struct decoder *d, const struct pb_message *other,
+                           const struct pb_message *m, struct pb_span items)
+{
+    PB_FOR_EACH (f, m->without_presence)
+        if (pb_field_named(other, pb_field_key(f)) == NULL)
+            return false;
+    for (size_t i = items.first; i < items.end;) {
+        int32_t number = d->stack.all.items[i].number;
+        const struct pb_field *f = pb_field_find(m, number);
+        if (f != NULL && pb_field_named(other, pb_field_key(f)) == NULL)
+            return false;
+        while (i < items.end && d->stack.all.items[i].number == number)
+            i++;
+    }
+    return true;
+}
+
+/* Whether the fields alone could be encoded as something else. A record is taken for the file's
+ * first message, or for the one that its producer names. Any object is a Struct. */
+static bool needs_type(const struct decoder *d, const struct pb_message *m, struct pb_span items)
+{
+    const struct pb_file *file = d->schema->file;
+    size_t steps = 0;
+    if (m->known != NULL)
+        return pb_takes_any_object(m->known);
+    if (d->depth > 1 || m == file->top.by_index[0].items[0])
+        return false;
+    PB_FOR_EACH (other, d->schema->messages) {
+        if (other == m || other->decl.file != file || other->is_map_entry)
+            continue;
+        steps += items.end - items.first;
+        if (steps > SCHEMA_COMPARE_STEPS_MAX || has_shown_keys(d, other, m, items))
+            return true;
+    }
+    return false;
 }
 
 static void show_message(struct decoder *d, const struct pb_message *m, struct pb_span parts)
@@ -221,6 +276,8 @@ static void show_message(struct decoder *d, const struct pb_message *m, struct p
     d->depth++;
     if (m->known == NULL || !show_known(d, m, items)) {
         json_open(d->json, '{');
+        if (needs_type(d, m, items))
+            json_key_text(d->json, "@type", m->decl.full_name);
         show_fields(d, m, items);
         json_close(d->json, '}');
     }

@@ -13,6 +13,7 @@
 struct encoder {
     const struct pb_schema *schema;
     const struct json *root;
+    const struct json *type; /* its "@type", if that names the record's message; or NULL */
     struct buffer *out, *why;
     struct buffer bytes; /* from base64 */
     int depth;
@@ -167,13 +168,16 @@ static bool put_field(struct encoder *e, const struct pb_field *f, const struct 
 {
     if (f->label != PB_REPEATED)
         return put_value(e, f, value, f->has_presence);
-    if (value->kind != (pb_is_map(f) ? JSON_MAP : JSON_LIST))
-        return refuse(e, value, "expected %s", pb_is_map(f) ? "an object" : "a list");
+    /* A map whose keys are not UTF-8 is the list of its entries. */
+    bool has_keys = pb_is_map(f) &&
+                    (value->kind != JSON_LIST || f->target.message->by_number.items[0]->needs_utf8);
+    if (value->kind != (has_keys ? JSON_MAP : JSON_LIST))
+        return refuse(e, value, "expected %s", has_keys ? "an object" : "a list");
     struct pb_opened packed = {0};
     if (f->packed && value->first != NULL)
         packed = pb_open(e->out, f->number, PB_WIRE_SIZED);
     for (const struct json *part = value->first; part != NULL; part = part->next)
-        if (!(pb_is_map(f) ? put_entry(e, f, part) : put_value(e, f, part, true)))
+        if (!(has_keys ? put_entry(e, f, part) : put_value(e, f, part, true)))
             return false;
     if (packed.number != 0)
         pb_close(e->out, packed);
@@ -274,15 +278,19 @@ static bool put_known(struct encoder *e, const struct pb_message *m, const struc
         [JSON_TRUE] = 4, [JSON_MAP] = 5,    [JSON_LIST] = 6};
     const struct pb_known *known = m->known;
     bool is_object = value->kind == JSON_MAP;
+    const struct json *type = is_object ? json_get(value, "@type") : NULL;
+    if (type != NULL && pb_takes_any_object(known) && slice_equal(type->text, m->decl.full_name))
+        return put_fields(e, m, value, type);
+    bool is_list = type != NULL && slice_equals_text(type->text, "google.protobuf.ListValue");
     if (known->form == PB_AS_VALUE)
-        return put_field(e, pb_field_find(m, NUMBERS[value->kind]), value);
+        return put_field(e, pb_field_find(m, NUMBERS[is_list ? JSON_LIST : value->kind]), value);
     if (known->form == PB_AS_FIELD && (!is_object || known->repeated))
         return put_field(e, pb_field_find(m, 1), value);
     if (known->form == PB_AS_TEXT && !is_object)
         return (has_text(value) && known->parse(value->text, e->out)) ||
                refuse(e, value, "expected %s", known->expected);
-    if (known->form == PB_AS_ANY && is_object && json_get(value, "@type") != NULL)
-        return put_any(e, value, json_get(value, "@type"));
+    if (known->form == PB_AS_ANY && type != NULL)
+        return put_any(e, value, type);
     return put_fields(e, m, value, NULL);
 }
 
@@ -291,7 +299,7 @@ static bool put_message(struct encoder *e, const struct pb_message *m, const str
     if (e->depth > SCHEMA_DEPTH_MAX)
         return refuse(e, e->root, "the record is nested deeper than %d levels", SCHEMA_DEPTH_MAX);
     e->depth++;
-    bool valid = m->known != NULL ? put_known(e, m, value) : put_fields(e, m, value, NULL);
+    bool valid = m->known != NULL ? put_known(e, m, value) : put_fields(e, m, value, e->type);
     e->depth--;
     if (valid && e->out->size > SCHEMA_OUTPUT_MAX)
         return refuse(e, e->root, "the record has more than %d bytes", SCHEMA_OUTPUT_MAX);
@@ -308,6 +316,7 @@ static const struct pb_message *message_find(struct encoder *e, struct slice nam
         buffer_printf(&e->bytes, "%.*s.%.*s", SLICE_ARG(file->package), SLICE_ARG(name));
         m = pb_message_find(e->schema, buffer_slice(&e->bytes))
                 ?: pb_message_find(e->schema, slice_of(name.data + dot, name.size - dot));
+        buffer_clear(&e->bytes);
     }
     if (m != NULL && m->decl.file == file && !m->is_map_entry)
         return m;
@@ -318,11 +327,26 @@ static const struct pb_message *message_find(struct encoder *e, struct slice nam
     return NULL;
 }
 
+/* A record that is copied to a schema without its "@type" needs the name of another message. */
+static const struct pb_message *message_choose(struct encoder *e, struct slice name)
+{
+    const struct pb_message *given = message_find(e, name);
+    const struct json *type = e->root->kind == JSON_MAP ? json_get(e->root, "@type") : NULL;
+    if (given == NULL || type == NULL || type->kind != JSON_STRING || given->known != NULL ||
+        pb_field_named(given, type->key) != NULL)
+        return given;
+    e->type = type;
+    const struct pb_message *own = pb_message_find(e->schema, type->text);
+    if (name.size > 0 && (own == NULL || own->decl.file != e->schema->file))
+        return given;
+    return message_find(e, type->text);
+}
+
 bool pb_encode(const void *parsed, struct slice message, const struct json *value,
                struct buffer *out, struct buffer *why)
 {
     struct encoder e = {.schema = parsed, .root = value, .out = out, .why = why};
-    const struct pb_message *m = message_find(&e, message);
+    const struct pb_message *m = message_choose(&e, message);
     if (m != NULL)
         pb_indexes_write(m, out);
     size_t position = out->size;

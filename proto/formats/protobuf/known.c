@@ -125,12 +125,24 @@ static bool time_parse(struct slice text, struct buffer *out)
     return valid;
 }
 
+/* Java's reader rounds a decimal that has more digits than its precision. */
+static bool exceeds(struct slice bytes, uint32_t precision)
+{
+    struct buffer text = {0};
+    bool rounds = precision > 0 && decimal_write(&text, bytes, 0) &&
+                  text.size - (text.data[0] == '-') > precision;
+    buffer_deinit(&text);
+    return rounds;
+}
+
 /* Confluent's decimal has the bytes of Avro's, and its scale beside them. */
 static bool decimal_show(const struct pb_item *items, size_t count, struct buffer *json)
 {
     int64_t scale = int32_of(items, count, 3);
     bool is_plain = scale >= 0 && scale <= DECIMAL_DIGITS_MAX;
-    if (!decimal_write(json, pb_item_bytes(item_of(items, count, 1)), is_plain ? (int)scale : 0))
+    struct slice bytes = pb_item_bytes(item_of(items, count, 1));
+    if (exceeds(bytes, (uint32_t)int32_of(items, count, 2)) ||
+        !decimal_write(json, bytes, is_plain ? (int)scale : 0))
         return false;
     if (!is_plain)
         buffer_printf(json, "e%lld", (long long)-scale);

@@ -87,6 +87,12 @@ struct pb_known {
     const char *expected;
 };
 
+/* Value, Struct and ListValue. If they are shown by their fields, they need their "@type". */
+static inline bool pb_takes_any_object(const struct pb_known *known)
+{
+    return known->form == PB_AS_VALUE || (known->form == PB_AS_FIELD && known->repeated);
+}
+
 /* NULL also if the message has such a name, but other fields. */
 const struct pb_known *pb_known_find(const struct pb_message *m);
 /* The message that the type_url of an Any names, or NULL. */
