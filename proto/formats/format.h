@@ -10,7 +10,7 @@ struct format {
     const void *(*parse)(struct arena *arena, const struct schema_source *source,
                          struct buffer *why);
     void (*print)(const void *parsed, enum schema_form form, struct buffer *out);
-    bool (*reads)(const void *reader, const void *writer, struct buffer *why);
+    bool (*reads)(const void *reader, const void *writer, size_t *steps, struct buffer *why);
     bool (*decode)(const void *parsed, struct schema_record record, struct buffer *json,
                    struct buffer *why);
     bool (*encode)(const void *parsed, struct slice message, const struct json *value,

@@ -22,8 +22,11 @@
 #define SCHEMA_OBSTACLES_MAX     20 /* a comparison names no more */
 
 /* JSON Schema counts smaller steps, and also each $ref and branch as a level. */
-#define JSON_SCHEMA_STEPS_MAX (10 * SCHEMA_COMPARE_STEPS_MAX)
+#define SCHEMA_SMALL_STEPS    10 /* in one step of the other types */
+#define JSON_SCHEMA_STEPS_MAX (SCHEMA_SMALL_STEPS * SCHEMA_COMPARE_STEPS_MAX)
 #define JSON_SCHEMA_DEPTH_MAX 1000
+/* After so many small steps, a request to the registry begins no further comparison. */
+#define SCHEMA_REQUEST_STEPS_MAX (5 * JSON_SCHEMA_STEPS_MAX)
 
 #define SCHEMA_OUTPUT_MAX (16 << 20) /* one record, decoded or encoded */
 /* The values in a record of `size` bytes. Some values take no bytes. */

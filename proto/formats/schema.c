@@ -138,10 +138,11 @@ void schema_print(const struct schema *s, enum schema_form form, struct buffer *
     output_end(out, &written, true);
 }
 
-bool schema_reads(const struct schema *reader, const struct schema *writer, struct buffer *why)
+bool schema_reads(const struct schema *reader, const struct schema *writer, size_t *steps,
+                  struct buffer *why)
 {
     if (reader->type == writer->type)
-        return reader->format->reads(reader->parsed, writer->parsed, why);
+        return reader->format->reads(reader->parsed, writer->parsed, steps, why);
     buffer_printf(why, "a schema of type %s cannot read records of type %s; use another subject\n",
                   schema_type_name(reader->type), schema_type_name(writer->type));
     return false;

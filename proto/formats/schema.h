@@ -20,7 +20,8 @@ struct schema_import {
 struct schema_source {
     enum schema_type type;
     struct slice text; /* Protobuf: text, or a FileDescriptorProto in base64 */
-    /* All references, also indirect ones, each once, and each behind those that it needs. */
+    /* All references, also indirect ones, each behind those that it needs. Only Protobuf may have a
+     * name twice, and then the later one counts. */
     const struct schema_import *imports;
     size_t imports_count;
     /* A registry has it already, so records may use it. Faults that do not keep them from being
@@ -32,6 +33,9 @@ enum schema_form {
     SCHEMA_PRINTED,
     SCHEMA_NORMALIZED,
     SCHEMA_SERIALIZED, /* base64 for Protobuf; otherwise as SCHEMA_PRINTED */
+    /* Only Avro has it: one text for all spellings, with the references written out. It is only for
+     * comparing, and is never stored. It is empty if it would be nested too deeply. */
+    SCHEMA_MEANING,
 };
 
 struct schema;
@@ -46,8 +50,9 @@ const char *schema_type_name(enum schema_type type);
 bool schema_type_read(struct slice name, enum schema_type *out);
 void schema_print(const struct schema *s, enum schema_form form, struct buffer *out);
 /* Whether `reader` reads all that `writer` writes. `why` gets a line with '\n' for each
- * obstacle. */
-bool schema_reads(const struct schema *reader, const struct schema *writer, struct buffer *why);
+ * obstacle. It adds its work to *steps, in the unit of SCHEMA_REQUEST_STEPS_MAX. */
+bool schema_reads(const struct schema *reader, const struct schema *writer, size_t *steps,
+                  struct buffer *why);
 
 /* A key or a value without the id. Only Protobuf has indexes: they are the rest of the header, or,
  * if `indexes` is null, the beginning of `body`. */
@@ -60,7 +65,7 @@ struct schema_record {
 bool schema_decode(const struct schema *s, struct schema_record record, struct buffer *json,
                    struct buffer *why);
 /* From JSON text as schema_decode writes it. Appends the indexes, if any, and the body. `message`
- * is a Protobuf message's name, or null for the first. */
+ * is a Protobuf message's name, or null for the first. A record's own "@type" counts before it. */
 bool schema_encode(const struct schema *s, struct slice message, struct slice json,
                    struct buffer *out, struct buffer *why);
 /* The full name, for RecordNameStrategy. Null if there is none. */

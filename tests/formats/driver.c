@@ -68,13 +68,13 @@ static bool run(struct slice command)
         return parse(slice_equals_text(command, "stored"));
     const struct schema *s = schemas.items[number_below(0, schemas.count)];
     if (slice_equals_text(command, "print")) {
-        schema_print(s, (enum schema_form)number_below(1, SCHEMA_SERIALIZED + 1), &out);
+        schema_print(s, (enum schema_form)number_below(1, SCHEMA_MEANING + 1), &out);
         return true;
     }
     if (slice_equals_text(command, "time"))
         return measure(s);
     if (slice_equals_text(command, "reads"))
-        return schema_reads(s, schemas.items[number_below(1, schemas.count)], &why);
+        return schema_reads(s, schemas.items[number_below(1, schemas.count)], &(size_t){0}, &why);
     if (slice_equals_text(command, "encode"))
         return schema_encode(s, argument(1), argument(2), &out, &why);
     struct schema_record record = {argument(1), argument(2)};

@@ -3,7 +3,7 @@ import base64
 import json
 import subprocess
 
-FORMS = ("printed", "normalized", "serialized")
+FORMS = ("printed", "normalized", "serialized", "meaning")
 
 
 class Refused(Exception):

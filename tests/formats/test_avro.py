@@ -173,6 +173,21 @@ def test_normalizing_sorts_only_own_properties(avro):
         '{"type":"enum","name":"Color","symbols":["RED","BLUE"],"a":1,"z":{"a":2,"b":1}}')
 
 
+def test_the_meaning_is_the_same_for_all_spellings_and_for_nothing_else(avro):
+    def order(first="Color", color=COLOR, money=MONEY, rates=None, **more):
+        rates = {"type": "map", "values": "double"}, rates or {"a": 1.0, "b": 0.5}
+        schema = {**record(c=first, m=money, r=rates), "aliases": ["P", "Q"], **more}
+        return avro(schema, **({"color": color} if first == "Color" else {})).print("meaning")
+
+    assert {order(COLOR), order(money=dict(reversed(MONEY.items()))), order(aliases=["Q", "P"]),
+            order(rates={"b": 0.5, "a": 1})} == {order()}
+    assert len({order(), order(doc="x"), order(color={**COLOR, "doc": "x"}), order(aliases=["P"]),
+                order(color={**COLOR, "symbols": ["BLUE", "RED"]}), order(rates={"a": 1.5}),
+                order(money={**MONEY, "scale": 1}), order(own=1)}) == 8
+    chain = [record(f"T{i}", a=f"T{i + 1}") for i in range(500)] + [record("T500")]
+    assert avro("T0", chain=chain[::-1]).print("meaning") == ""
+
+
 def test_references_are_read_and_compared(avro):
     schema = avro(["Color", "a.B"], color=COLOR, b=record("a.B", c="Color"))
     assert schema.decode(b"\2\2") == '{"c":"BLUE"}'

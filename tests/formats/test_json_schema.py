@@ -145,6 +145,31 @@ def test_the_two_allowances_do_not_hold_under_a_negation(driver):
         assert obstacles(driver, {"not": old}, {"not": new})
 
 
+PAID, REFUNDED = ({"properties": {name: NUMBER}, "required": [name]} for name in ("a", "b"))
+
+
+@pytest.mark.parametrize("old, new", [
+    ([PAID], REFUNDED), ([NULL, STRING, opened(a=NUMBER)], REFUNDED),
+    ([{"enum": ["x", 1]}, opened()], REFUNDED),
+    ([{"type": "array", "items": STRING}], {"type": "array", "items": INTEGER}),
+    ([{**STRING, "pattern": "^a"}], {**STRING, "pattern": "^b"}),
+    ([{**STRING, "format": "date"}], {**STRING, "format": "uuid"})])
+def test_a_one_of_may_gain_a_branch_of_any_type(driver, old, new):
+    for branches in [*old, new], [new, *old]:
+        assert obstacles(driver, {"oneOf": branches}, {"oneOf": old}) == ""
+        assert obstacles(driver, {"not": {"oneOf": old}}, {"not": {"oneOf": branches}})
+
+
+@pytest.mark.parametrize("writer, reader", [
+    ({"oneOf": [NULL, STRING]}, {"oneOf": [NULL, PAID, REFUNDED]}),
+    ({"oneOf": [{"const": 1}]}, {"oneOf": [{"const": 1}, {"enum": [1, 2]}, PAID]}),
+    ({"oneOf": [STRING]}, {"oneOf": [STRING, {}]}),
+    tuple({word: [{**STRING, "maxLength": 5}, {**STRING, "minLength": 3}]}
+          for word in ("anyOf", "oneOf"))])
+def test_overlapping_branches_excuse_no_other_change(driver, writer, reader):
+    assert "Use anyOf" in obstacles(driver, reader, writer)
+
+
 def test_what_rested_on_a_failed_claim_is_checked_again(driver):
     def schema(last):
         return {**opened(x={"anyOf": [ref("a"), {}]}, y=ref("b")),
@@ -178,9 +203,9 @@ def test_large_schemas_stay_within_the_steps(driver, build):
 
 
 def is_allowed(error):
-    """Whether it only comes from an object that fits two branches of a oneOf."""
+    """Whether it only comes from a value that fits two branches of a oneOf."""
     if error.validator == "oneOf" and not error.context:
-        return isinstance(error.instance, dict)
+        return True
     branches = {inner.schema_path[0] for inner in error.context}
     failed = {inner.schema_path[0] for inner in error.context if not is_allowed(inner)}
     return bool(branches - failed)

@@ -186,6 +186,44 @@ def test_a_change_in_an_import_counts_where_it_is_used(parse):
     assert [line.split(":")[0] for line in new.obstacles(old)] == ["A.x"]
 
 
+def test_an_imported_message_may_move_to_another_package(parse):
+    def schema(package, kind="int64", name="Money"):
+        return parse(P3 + f"import 'm'; message M {{ map<int32, {package}.{name}> a = 1; }}",
+                     m=P3 + f"package {package}; message {name} {{ {kind} n = 1; {name} o = 2; }}")
+    assert schema("two.v2").reads(schema("one"))
+    assert schema("two", "string").obstacles(schema("one"))[0].startswith("two.Money.n: ")
+    assert not schema("one", name="Weight").reads(schema("one"))
+
+
+def test_a_record_names_its_message_only_if_another_one_has_its_keys(parse):
+    schema = parse(P3 + """package p; message Paid { int32 id = 1; }
+        message Refunded { int32 id = 1; } message Sent { int32 id = 1; string to = 2; }""")
+    for indexes, text, message in [
+            ("00", '{"id":7}', None), ("0202", '{"@type":"p.Refunded","id":7}', None),
+            ("0202", '{"@type":"p.Refunded","id":7}', "Sent"),
+            ("0204", '{"id":7,"to":""}', "Sent")]:
+        assert schema.decode(bytes.fromhex(indexes + "0807")) == text
+        assert schema.encode(text, message).hex() == indexes + "0807"
+    assert schema.encode({"@type": "old.Back"}, "Refunded") == b"\2\2"
+    with refused("no message old.Back"):
+        schema.encode({"@type": "old.Back"})
+
+
+def test_values_without_a_usual_form_are_encoded_as_they_were(parse):
+    schema = parse("""import "google/protobuf/struct.proto"; import "confluent/type/decimal.proto";
+        message M { optional google.protobuf.Value v = 1; map<string, bool> m = 2;
+                    optional confluent.type.Decimal d = 3; }""")
+    for body, part in [
+            ("0a09 11000000000000f07f", '{"@type":"google.protobuf.Value","number_value":"Inf'),
+            ("1205 0a01ff 1001", '"m":[{"key":{"base64":"/w=="},"value":true}]'),
+            ("1a05 0a017b 1002", '"precision":2')]:
+        text = schema.decode(bytes.fromhex("00" + body))
+        assert part in text and schema.encode(text) == bytes.fromhex("00" + body)
+    for holder in "2a", "32":  # a Struct and a ListValue with an unknown field
+        with refused("has no such field"):
+            schema.encode(schema.decode(bytes.fromhex(f"00 0a04 {holder}02 4801")))
+
+
 def test_indexes_name_the_message(parse):
     schema = parse("package p; message A {} message B { message C {} message D {} }")
     for name, indexes in [("A", b"\0"), ("B", b"\2\2"), ("B.C", b"\4\2\0"), ("B.D", b"\4\2\2")]:

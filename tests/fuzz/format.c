@@ -1,6 +1,8 @@
 /* What must hold for every type of schema. */
 #include "tests/fuzz/format.h"
 
+#include "proto/formats/format.h"
+
 static struct buffer why;
 
 /* Each refusal has a reason, and nothing else has one. */
@@ -51,6 +53,37 @@ static void encoded_is_valid(const struct schema *s, struct slice json)
     buffer_deinit(&body);
 }
 
+/* An Avro map may have a key twice, and then only its last value is encoded. */
+static bool has_no_key_twice(struct slice json, struct arena *arena)
+{
+    struct buffer merged = {0};
+    const struct json *value = format_json_read(arena, json, &why);
+    if (judged(value != NULL))
+        json_write(&merged, value, false);
+    bool has_none = slice_equal(json, buffer_slice(&merged));
+    buffer_deinit(&merged);
+    return has_none;
+}
+
+/* An encoder may refuse what was decoded, such as an unknown field. But it never makes another
+ * record of it. */
+static void encoding_keeps(const struct schema *s, struct schema_record record, struct slice json)
+{
+    struct buffer body = {0}, again = {0};
+    struct slice name = schema_record_name(s, record);
+    bool has_messages = schema_type_of(s) == SCHEMA_PROTOBUF;
+    if (judged(schema_encode(s, has_messages ? name : SLICE_NULL, json, &body, &why))) {
+        struct schema_record made = {.body = buffer_slice(&body)};
+        struct arena arena = {0};
+        CHECK(slice_equal(name, schema_record_name(s, made)) || name.size == 0);
+        if (judged(schema_decode(s, made, &again, &why)) && has_no_key_twice(json, &arena))
+            CHECK(slice_equal(json, buffer_slice(&again)));
+        arena_deinit(&arena);
+    }
+    buffer_deinit(&body);
+    buffer_deinit(&again);
+}
+
 static void decoded_is_json(const struct schema *s, struct schema_record record)
 {
     struct buffer json = {0};
@@ -61,6 +94,7 @@ static void decoded_is_json(const struct schema *s, struct schema_record record)
         CHECK(is_valid);
         CHECK(json_read_strict(&arena, buffer_slice(&json), SCHEMA_JSON_DEPTH_MAX, &(size_t){0}));
         encoded_is_valid(s, buffer_slice(&json));
+        encoding_keeps(s, record, buffer_slice(&json));
     }
     arena_deinit(&arena);
     buffer_deinit(&json);
@@ -86,7 +120,11 @@ void fuzz_format(enum schema_type type, struct slice input)
     if (s != NULL) {
         for (enum schema_form form = SCHEMA_PRINTED; form <= SCHEMA_SERIALIZED; form++)
             printing_is_stable(s, source, form);
-        judged(schema_reads(s, other != NULL ? other : s, &why));
+        struct buffer meaning = {0};
+        if (type == SCHEMA_AVRO)
+            schema_print(s, SCHEMA_MEANING, &meaning);
+        buffer_deinit(&meaning);
+        judged(schema_reads(s, other != NULL ? other : s, &(size_t){0}, &why));
         decoded_is_json(s, (struct schema_record){.body = input});
         encoded_is_valid(s, input);
     }

@@ -24,6 +24,10 @@ static const struct fuzz_sample SAMPLES[] = {
     {TEXT({"type":"array","items":[{"type":"fixed","name":"U","size":16,"logicalType":"uuid"},
         {"type":"fixed","name":"D","size":12,"logicalType":"duration"}]}),
      TEXT(["01234567-89ab-cdef-0123-456789abcdef",{"months":1,"days":2,"milliseconds":3}])},
+    {TEXT({"type":"array","items":["int","long","string","bytes",{"type":"map","values":"int"},
+        {"type":"record","name":"A","fields":[{"name":"int","type":"int","default":1}]},
+        {"type":"record","name":"B","fields":[{"name":"int","type":["A","int"]}]}]}),
+     TEXT([1e3,{"long":1},{"bytes":"YQ=="},{"map":{"int":1}},{"A":{}},{"B":{"int":{"A":{}}}}])},
     {"/* a */ \"bytes\" // b", TEXT("aGk=")},
 };
 /* clang-format on */

@@ -16,6 +16,9 @@ static const struct fuzz_sample SAMPLES[] = {
      "\"allOf\":[{\"$ref\":\"#/%24defs/~0\"}],\"unevaluatedItems\":false,"
      "\"unevaluatedProperties\":{\"propertyNames\":{\"maxLength\":3}}}",
      "[null]"},
+    {"{\"oneOf\":[{\"type\":\"null\"},{\"required\":[\"a\"]},{\"type\":\"array\"},"
+     "{\"type\":\"integer\",\"format\":\"f\"},{\"type\":\"number\"}]}",
+     "null"},
     {"{\"$schema\":\"/draft-04/\",\"items\":[{\"minimum\":1,\"exclusiveMinimum\":true}],"
      "\"additionalItems\":{\"$ref\":\"#/items/0\"},\"uniqueItems\":true,\"maxItems\":4}",
      "[2,\"\\u00e9\"]"},

@@ -30,6 +30,13 @@ static const struct fuzz_sample SAMPLES[] = {
      "import 'google/type/timeofday.proto';import 'confluent/type/decimal.proto';"
      "message M{Date d=1;TimeOfDay t=2;repeated confluent.type.Decimal n=3;}",
      "{\"d\":\"2024-02-29\",\"t\":\"13:05:00\",\"n\":[-12.50,123456789012345678901e5]}"},
+    {"import 'google/protobuf/descriptor.proto';import 'google/protobuf/any.proto';"
+     "import 'google/protobuf/struct.proto';option(a)={[t.u/A]{# c\n v{}}};"
+     "message A{optional google.protobuf.Value v=1;map<string,bool> m=2;}"
+     "message B{optional google.protobuf.Value v=1;map<string,bool> m=2;reserved 9 to 2000000000;}"
+     "extend google.protobuf.FileOptions{optional google.protobuf.Any a=5000;}",
+     "{\"@type\":\"B\",\"v\":{\"@type\":\"google.protobuf.Value\",\"number_value\":\"NaN\"},"
+     "\"m\":[{\"key\":{\"base64\":\"/w==\"},\"value\":true}]}"},
 };
 
 static void read_text(struct slice input)

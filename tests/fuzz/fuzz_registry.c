@@ -93,8 +93,11 @@ void fuzz_generate(struct rng *rng, struct buffer *out)
     static const char *const SUBJECTS[] = {"a", "b", ":.c:a", ":.:a"}, *const NUMBERS[] = {"1", "1",
                                                                                            "2", "3",
                                                                                            "-1"};
-    static const char *const SCHEMAS[] = {"\"schema\":\"\\\"int\\\"\"",
-                                          "\"schema\":\"[\\\"long\\\"]\""};
+    static const char *const SCHEMAS[] = {
+        "\"schema\":\"\\\"int\\\"\"", "\"schema\":\"[\\\"long\\\"]\"",
+        "\"schema\":\"{\\\"type\\\":\\\"int\\\",\\\"a\\\":1,\\\"b\\\":2}\"",
+        "\"schema\":\"{\\\"type\\\":\\\"int\\\",\\\"b\\\":2,\\\"a\\\":1}\"",
+        "\"schema\":\"package p;\",\"schemaType\":\"PROTOBUF\""};
     static const char *const LINES[] = {
         "POST /subjects/$/versions {@}",
         "POST /subjects/$/versions {@,\"metadata\":{\"tags\":{\"t\":[\"#\",\"#\"]}}}",
@@ -102,6 +105,10 @@ void fuzz_generate(struct rng *rng, struct buffer *out)
         ("COPY /subjects/$/versions?normalize=true {@,\"id\":#,\"version\":#,"
          "\"references\":[{\"name\":\"#\",\"subject\":\"$\",\"version\":#}]}"),
         "COPY /subjects/$/versions {@,\"id\":#,\"deleted\":true}",
+        "POST /subjects/$/versions {@,\"version\":#,\"propagateSchemaTags\":true}",
+        "POST /subjects/$/versions {@,\"metadata\":{\"properties\":{\"confluent:version\":#}}}",
+        ("POST /subjects/$/versions?format=serialized {@,\"references\":[{\"name\":\"n\","
+         "\"subject\":\"$\",\"version\":#},{\"name\":\"n\",\"subject\":\"$\",\"version\":#}]}"),
         "POST /subjects/$?deleted=true {@}",
         "POST /compatibility/subjects/$/versions/#?verbose=true {@}",
         "DELETE /subjects/$",
@@ -109,6 +116,12 @@ void fuzz_generate(struct rng *rng, struct buffer *out)
         "DELETE /subjects/$/versions/#",
         "DELETE /subjects/$/versions/#?permanent=true",
         "DELETE /mode/$",
+        "DELETE /mode?recursive=true",
+        "DELETE /contexts/.c",
+        "PUT /config/$ {\"compatibility\":null,\"compatibilityPolicy\":\"STRICT\"}",
+        "GET /schemas/ids/#?subject=$&referenceFormat=qualified&findTags=*",
+        "GET /contexts/:.:/subjects/$/versions/latest",
+        "GET /schemas?lifecycle=NONE&ruleType=",
         "PUT /mode/$ {\"mode\":\"IMPORT\"}",
         "PUT /config/$ {\"compatibility\":\"FULL_TRANSITIVE\"}",
         "GET /schemas?subjectPrefix=:*:&offset=#",

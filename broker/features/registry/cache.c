@@ -14,20 +14,20 @@ static void references_add(struct schema_imports *all, const struct image_schema
 void schema_imports_add(struct schema_imports *all, struct slice name, struct slice subject,
                         int32_t version)
 {
-    if (all->failed || map_put(&all->names, name, all) != NULL)
+    if (all->failed || !imports_want(&all->found, name, subject, version))
         return;
     const struct schema_version *v = schemas_version(all->img, subject, version);
     const struct image_schema *s = v != NULL ? schemas_find(all->img, v->context, v->id) : NULL;
-    if (all->names.count > SCHEMA_IMPORTS_MAX) {
+    if (all->found.wanted_count > SCHEMA_IMPORTS_MAX) {
         buffer_printf(all->why, "It has more than %d references, with the indirect ones.",
                       SCHEMA_IMPORTS_MAX);
-    } else if (s == NULL || s->type != (int8_t)all->type) {
+    } else if (s == NULL || s->type != (int8_t)all->found.type) {
         buffer_printf(all->why, "It refers to version %d of the subject '" SLICE_FMT "', which %s.",
                       version, SLICE_ARG(subject),
                       s == NULL ? "does not exist" : "has another schemaType");
     } else {
         references_add(all, s);
-        vec_push(&all->list, ((struct schema_import){name, s->text}));
+        vec_push(&all->found.list, ((struct schema_import){name, s->text}));
         return;
     }
     all->failed = true;
@@ -35,11 +35,9 @@ void schema_imports_add(struct schema_imports *all, struct slice name, struct sl
 
 struct schema *schema_imports_parse(struct schema_imports *all, struct slice text, bool is_stored)
 {
-    struct schema_source source = {all->type, text, all->list.items, all->list.count,
-                                   .is_stored = is_stored};
-    struct schema *schema = all->failed ? NULL : schema_parse(&source, all->why);
-    vec_deinit(&all->list);
-    map_deinit(&all->names);
+    struct schema *schema =
+        all->failed ? NULL : imports_parse(&all->found, text, is_stored, all->why);
+    imports_deinit(&all->found);
     return schema;
 }
 
@@ -110,7 +108,8 @@ const struct parsed_schema *registry_cached(struct registry *r, const struct ima
 static struct cache_entry *entry_new(const struct image *img, const struct image_schema *s)
 {
     struct cache_entry *e = mem_zalloc(sizeof(*e));
-    struct schema_imports imports = {.img = img, .type = (enum schema_type)s->type, .why = &e->why};
+    struct schema_imports imports = {
+        .img = img, .found.type = (enum schema_type)s->type, .why = &e->why};
     references_add(&imports, s);
     e->schema = schema_imports_parse(&imports, s->text, true);
     e->parsed = (struct parsed_schema){e->schema, buffer_slice(&e->why)};

@@ -35,8 +35,9 @@ void registry_call_end(struct registry_call *c)
 
 static struct decision *decision_clear(struct registry_call *c)
 {
+    size_t steps = c->decision.steps;
     decision_deinit(&c->decision);
-    c->decision = (struct decision){.r = c->r, .request = &c->request};
+    c->decision = (struct decision){.r = c->r, .request = &c->request, .steps = steps};
     return &c->decision;
 }
 
@@ -142,7 +143,9 @@ static void result_take(void *arg)
         d->change = arena_printf(&d->arena, SLICE_FMT " id=%lld", SLICE_ARG(d->change), id);
     }
     audit(c, c->result);
-    if (c->result == ERR_NONE)
+    if (c->result == ERR_NONE && d->goes_on)
+        decide_later(c);
+    else if (c->result == ERR_NONE)
         net_call(c->r->services.thread, spread_await, c);
     else
         registry_call_end(c);
@@ -182,17 +185,23 @@ static void caught_up(void *arg, bool current)
     registry_call_end(c);
 }
 
-static void decide(void *arg)
+static void compare(void *arg);
+
+static void route_run(struct registry_call *c, bool may_compare)
 {
-    struct registry_call *c = arg;
     struct decision *d = &c->decision;
     if (registry_call_look(c)) {
+        d->must_not_compare = !may_compare;
         decision_make(d);
         decision_charge(d);
     }
     if (d->needs_newest && !c->caught_up) {
         decision_clear(c);
         registry_catch_up(c->r, caught_up, c);
+    } else if (d->wants_to_compare) {
+        bool registers = d->operation != NULL; /* producers wait for it; a test only needs READ */
+        decision_clear(c);
+        (registers ? work_queue_run_urgent : work_queue_run)(c->r->comparers, compare, c);
     } else if (d->code == 0 && d->command.size > 0) {
         submit(c);
     } else {
@@ -200,6 +209,16 @@ static void decide(void *arg)
             audit(c, ERR_INVALID_REQUEST);
         registry_call_end(c);
     }
+}
+
+static void decide(void *arg)
+{
+    route_run(arg, false);
+}
+
+static void compare(void *arg)
+{
+    route_run(arg, true);
 }
 
 void registry_call_run(struct registry_call *c)

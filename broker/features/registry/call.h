@@ -3,7 +3,8 @@
  *
  *   decide -> the answer
  *          -> catch up, once -> decide
- *          -> submit -> SCHEMAS_CHANGED -> decide
+ *          -> it has to compare schemas -> decide, on a thread for that
+ *          -> submit -> SCHEMAS_CHANGED, or the route goes on -> decide
  *                    -> wait until all brokers have it -> the answer
  */
 #pragma once

@@ -45,6 +45,20 @@ void registry_delete_subject(struct decision *d)
     versions_delete(d, 0, permanent);
 }
 
+/* A context exists only while it has schemas, so there is nothing to remove. */
+void registry_delete_context(struct decision *d)
+{
+    struct slice context = subject_context(decision_prefix_of(d, d->path->first->text));
+    for (const struct image_schema *s = NULL; (s = schemas_contexts(d->img, s)) != NULL;)
+        if (slice_equal(s->context, context))
+            decision_fail(d, REGISTRY_CONTEXT_NOT_EMPTY,
+                          "The context '" SLICE_FMT
+                          "' is not empty. Delete its subjects with permanent=true first.",
+                          SLICE_ARG(context));
+    d->needs_newest = true;
+    buffer_printf(&d->out, "{}");
+}
+
 void registry_delete_version(struct decision *d)
 {
     bool permanent = decision_flag(d, d->query, "permanent");

@@ -4,72 +4,13 @@
 
 #include <openssl/evp.h>
 
+#include "broker/features/registry/properties.h"
 #include "proto/base/order.h"
 #include "proto/wire.h"
 
-#define METADATA_BYTES_MAX (64 << 10)
-#define NAME_SIZE_MAX      1024
+#define NAME_SIZE_MAX 1024
 
 ORDER_BY(by_name, struct command_reference, name)
-
-static int by_text(const void *a, const void *b)
-{
-    const struct json *const *x = a, *const *y = b;
-    return slice_compare((*x)->text, (*y)->text);
-}
-
-/* --- Metadata --- */
-
-/* Writes the value sorted. `shape` has the brackets around its strings. */
-static bool sorted_put(struct buffer *out, const struct json *value, const char *shape)
-{
-    if (*shape == '\0') {
-        json_text(out, value->text);
-        return value->kind == JSON_STRING || value->kind == JSON_NUMBER;
-    }
-    bool map = *shape == '{', fits = value->kind == (map ? JSON_MAP : JSON_LIST);
-    const struct json **items = json_items(value, map && fits);
-    if (!map)
-        qsort(items, json_count(value), sizeof(*items), by_text);
-    json_open(out, *shape);
-    for (const struct json **item = items; fits && *item != NULL; item++) {
-        if (map)
-            json_key_slice(out, (*item)->key);
-        fits = sorted_put(out, *item, shape + 1);
-    }
-    json_close(out, map ? '}' : ']');
-    free(items);
-    return fits;
-}
-
-static struct slice metadata_read(struct decision *d)
-{
-    static const char *const PARTS[][2] = {{"tags", "{["}, {"properties", "{"}, {"sensitive", "["}};
-    const struct json *given = decision_field(d->body, "metadata");
-    struct buffer b = {0};
-    if (given == NULL)
-        return SLICE_NULL;
-    bool fits = given->kind == JSON_MAP;
-    json_open(&b, '{');
-    for (size_t i = 0; i < ARRAY_COUNT(PARTS); i++) {
-        const struct json *part = decision_field(given, PARTS[i][0]);
-        if (part == NULL || (part->kind >= JSON_LIST && part->first == NULL))
-            continue;
-        json_key(&b, PARTS[i][0]);
-        fits &= sorted_put(&b, part, PARTS[i][1]);
-    }
-    json_close(&b, '}');
-    if (!fits)
-        decision_fail(d, REGISTRY_BAD_SCHEMA,
-                      "Invalid metadata. Write {\"properties\": {\"key\": \"value\"}, \"tags\": "
-                      "{\"path\": [\"tag\"]}, \"sensitive\": [\"key\"]}, or a part of it.");
-    if (b.size > METADATA_BYTES_MAX)
-        decision_fail(d, REGISTRY_TOO_LARGE, "The metadata has more than %d bytes.",
-                      METADATA_BYTES_MAX);
-    struct slice text = b.size > 2 ? arena_copy(&d->arena, buffer_slice(&b)) : SLICE("");
-    buffer_deinit(&b);
-    return text;
-}
 
 /* --- References --- */
 
@@ -221,7 +162,7 @@ static struct schema *parse(struct decision *d, struct draft *draft, bool is_sto
     const struct put_schema *c = &draft->put;
     struct buffer why = {0};
     struct schema_imports all = {
-        .img = d->img, .type = (enum schema_type)c->schema.type, .why = &why};
+        .img = d->img, .found.type = (enum schema_type)c->schema.type, .why = &why};
     FOR_EACH (r, c->references, c->references_count)
         schema_imports_add(&all, r->name, r->subject, r->version);
     struct schema *parsed = schema_imports_parse(&all, c->schema.text, is_stored);
@@ -257,9 +198,12 @@ bool draft_read(struct decision *d, bool imports, struct draft *out)
     decision_unsupported(d, "schemaTagsToAdd", 422);
     decision_unsupported(d, "schemaTagsToRemove", 422);
     c->schema = (struct image_schema){
-        .type = (int8_t)type, .text = text->text, .metadata = metadata_read(d)};
+        .type = (int8_t)type, .text = text->text, .metadata = schema_metadata_read(d)};
     c->schema.id = decision_number(d, d->body, "id");
-    c->version = decision_number(d, d->body, "version");
+    /* In an answer of /schemas/ids that is sent on, the version is that of another subject. */
+    bool is_copy = c->schema.id < 0 && decision_field(d->body, "guid") != NULL;
+    if (!is_copy && decision_field(d->body, "version") != NULL)
+        c->version = decision_number(d, d->body, "version");
     out->normalize =
         decision_flag(d, d->query, "normalize") || c->subject.settings.normalize == NORMALIZE_YES;
     references_read(d, imports, c);
@@ -274,21 +218,4 @@ bool draft_read(struct decision *d, bool imports, struct draft *out)
     c->schema.keys[SCHEMA_KEY_PRINTED] = key_of(&printed);
     c->schema.keys[SCHEMA_KEY_NORMALIZED] = key_of(&normalized);
     return size_check(d, c->schema.text, "As the registry prints it, the schema");
-}
-
-const struct schema_version *draft_find(const struct decision *d, const struct draft *draft,
-                                        enum schema_key_kind kind, bool deleted)
-{
-    const struct image_schema *wanted = &draft->put.schema, *s = NULL;
-    const struct schema_version *newest = NULL;
-    struct slice context = subject_context(d->subject);
-    while ((s = schemas_with_key(d->img, kind, wanted->keys[kind], context, s)) != NULL) {
-        if (wanted->metadata.size > 0 && !slice_equal(wanted->metadata, s->metadata))
-            continue;
-        for (const struct schema_version *v = NULL;
-             (v = schemas_uses(d->img, s, d->subject, v)) != NULL;)
-            if ((deleted || !v->deleted) && (newest == NULL || v->version > newest->version))
-                newest = v;
-    }
-    return newest;
 }

@@ -4,7 +4,7 @@
 #include "broker/features/registry/routes.h"
 
 struct draft {
-    struct put_schema put; /* id and version are the body's, or -1. Metadata may be null */
+    struct put_schema put; /* as in the body: without them, id is -1, version 0, metadata null */
     struct schema *parsed; /* owned; NULL: it does not parse, even leniently */
     struct slice flaw;     /* why it is not valid, or null */
     bool normalize;
@@ -16,6 +16,13 @@ bool draft_read(struct decision *d, bool imports, struct draft *out) MUST_CHECK;
 bool draft_is_valid(struct decision *d, const struct draft *draft) MUST_CHECK;
 /* Computes the GUID as Confluent's registry does. Call it when the metadata is final. */
 void draft_set_guid(struct draft *draft);
-/* The subject's newest version with this key. Metadata counts only if the draft has some. */
-const struct schema_version *draft_find(const struct decision *d, const struct draft *draft,
-                                        enum schema_key_kind kind, bool deleted);
+
+/* find.c */
+struct draft_search {
+    bool deleted;        /* soft-deleted versions count */
+    bool is_generous;    /* the normalized form counts, and empty metadata is as good as none */
+    int32_t id, version; /* above 0: it must have that one */
+};
+/* The version of d->subject that has the draft, or NULL. */
+const struct schema_version *draft_find(struct decision *d, const struct draft *draft,
+                                        struct draft_search search);

@@ -1,5 +1,6 @@
 /* The routes that answer with a list. They leave out what the caller may not read. */
 #include "broker/features/registry/routes.h"
+#include "proto/text/names.h"
 
 struct listing {
     struct decision *d;
@@ -32,13 +33,18 @@ static bool shows(const struct listing *l, const struct schema_version *v)
     return v->deleted ? l->deleted : !l->deleted_only;
 }
 
+static bool begins_with(struct slice name, struct slice start)
+{
+    return start.size == 0 || slice_equal(slice_of(name.data, MIN(name.size, start.size)), start);
+}
+
 /* ":*:" stands for all contexts. */
 static void prefix_read(struct listing *l, bool all_by_default)
 {
     struct decision *d = l->d;
     struct slice given = decision_text(d, d->query, "subjectPrefix");
     bool any = given.size >= 3 && memcmp(given.data, ":*:", 3) == 0;
-    l->all_contexts = d->prefix.size == 0 && (any || (slice_is_null(given) && all_by_default));
+    l->all_contexts = !d->has_context && (any || (slice_is_null(given) && all_by_default));
     l->prefix =
         decision_qualify(d, any ? slice_of(given.data + 3, given.size - 3) : given, d->prefix);
 }
@@ -51,8 +57,7 @@ static const struct schema_subject *subject_next(const struct listing *l,
     while (d->code == 0 && l->left > 0 && (s = schemas_subjects(d->img, range, s)) != NULL) {
         struct slice plain = subject_plain(s->name);
         if ((l->all_contexts || slice_equal(subject_prefix(s->name), subject_prefix(l->prefix))) &&
-            slice_equal(slice_of(plain.data, MIN(plain.size, wanted.size)), wanted) &&
-            decision_may(d, s->name, ACL_READ))
+            begins_with(plain, wanted) && decision_may(d, s->name, ACL_READ))
             return s;
     }
     return NULL;
@@ -71,11 +76,25 @@ void registry_list_subjects(struct decision *d)
     json_close(&d->out, ']');
 }
 
+/* No schema here has rules or associations. The lifecycle NONE asks for such schemas. */
+static bool asks_for_none(struct decision *d)
+{
+    bool needs_association = false;
+    for (const struct json *at = d->query->first; at != NULL; at = at->next)
+        needs_association |= names_have(SLICE("resourceType,associationType,lifecycle"), at->key);
+    for (const struct json *at = d->query->first; at != NULL; at = at->next)
+        if (slice_equals_text(at->key, "lifecycle") &&
+            slice_equal_any_case(at->text, SLICE("NONE")))
+            needs_association = false;
+    return needs_association || decision_text(d, d->query, "ruleType").size > 0;
+}
+
 void registry_list_schemas(struct decision *d)
 {
     struct listing l = listing_begin(d);
     bool latest = decision_flag(d, d->query, "latestOnly");
     prefix_read(&l, false);
+    l.left = asks_for_none(d) ? 0 : l.left;
     for (const struct schema_subject *s = NULL; (s = subject_next(&l, s)) != NULL;) {
         const struct schema_version *v = latest
                                              ? schemas_latest(d->img, s->name, INT32_MAX, l.deleted)
@@ -90,12 +109,13 @@ void registry_list_schemas(struct decision *d)
 void registry_list_versions(struct decision *d)
 {
     struct listing l = listing_begin(d);
+    bool negates = decision_flag(d, d->query, "deletedAsNegative");
     if (!decision_has_subject(d, l.deleted))
         return;
     for (const struct schema_version *v = NULL;
          (v = schemas_versions(d->img, d->subject, v)) != NULL;)
-        if (shows(&l, v) && takes(&l))
-            json_number(&d->out, v->version);
+        if ((negates || shows(&l, v)) && takes(&l))
+            json_number(&d->out, negates && v->deleted ? -v->version : v->version);
     json_close(&d->out, ']');
 }
 
@@ -138,7 +158,9 @@ void registry_list_ids(struct decision *d)
 {
     struct listing l = listing_begin(d);
     const struct image_schema *s = decision_schema(d);
-    struct slice context = d->prefix.size > 0 ? subject_context(d->prefix) : SLICE_NULL;
+    struct slice context = decision_context(d);
+    if (s != NULL) /* from the first one, also if the query names a subject */
+        s = schemas_with_key(d->img, SCHEMA_KEY_GUID, s->keys[SCHEMA_KEY_GUID], context, NULL);
     for (; s != NULL;
          s = schemas_with_key(d->img, SCHEMA_KEY_GUID, s->keys[SCHEMA_KEY_GUID], context, s)) {
         if (!registry_may_read(d->r, d->img, d->permits, s) || !takes(&l))
@@ -154,6 +176,7 @@ void registry_list_ids(struct decision *d)
 void registry_list_referrers(struct decision *d)
 {
     struct listing l = listing_begin(d);
+    decision_find_subject(d);
     const struct schema_version *v =
         decision_version(d, l.deleted || decision_version_number(d) > 0);
     const struct schema_reference *r = NULL;
@@ -167,8 +190,9 @@ void registry_list_contexts(struct decision *d)
 {
     struct listing l = listing_begin(d);
     const struct image_schema *s = &(struct image_schema){.context = DEFAULT_CONTEXT};
+    struct slice wanted = decision_text(d, d->query, "contextPrefix");
     for (; s != NULL; s = schemas_contexts(d->img, s))
-        if (takes(&l))
+        if (begins_with(s->context, wanted) && takes(&l))
             json_text(&d->out, s->context);
     json_close(&d->out, ']');
 }

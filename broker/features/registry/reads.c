@@ -49,11 +49,26 @@ static void guid_put(struct buffer *b, struct uuid guid)
     json_close(b, '"');
 }
 
+static bool has_text(const struct image_schema *s, const char *text)
+{
+    return memmem(s->text.data, s->text.size, text, strlen(text)) != NULL;
+}
+
+bool registry_may_have_tags(const struct image_schema *s)
+{
+    return s->type == SCHEMA_PROTOBUF ? has_text(s, "_meta)") && has_text(s, "tags")
+                                      : has_text(s, "\"confluent:tags\"");
+}
+
 /* Empty fields are left out, because old clients refuse what they do not know. */
 static void fields_put(struct decision *d, const struct image_schema *s)
 {
     struct buffer *b = &d->out;
     const struct schema_reference *r = schemas_references(d->img, s, NULL);
+    bool qualifies = slice_equals_text(decision_text(d, d->query, "referenceFormat"), "qualified");
+    if (decision_text(d, d->query, "findTags").size > 0 && registry_may_have_tags(s))
+        decision_fail(d, 422,
+                      "This registry does not support \"findTags\". Read the schema's text.");
     guid_put(b, s->keys[SCHEMA_KEY_GUID]);
     json_key_text(b, "schemaType", slice_from_text(schema_type_name((enum schema_type)s->type)));
     if (r != NULL) {
@@ -62,7 +77,9 @@ static void fields_put(struct decision *d, const struct image_schema *s)
         for (; r != NULL; r = schemas_references(d->img, s, r)) {
             json_open(b, '{');
             json_key_text(b, "name", r->name);
-            json_key_text(b, "subject", r->given_subject);
+            json_key_text(b, "subject",
+                          qualifies && subject_prefix(r->subject).size > 0 ? r->subject
+                                                                           : r->given_subject);
             json_key_number(b, "version", r->version);
             json_close(b, '}');
         }
@@ -93,11 +110,17 @@ void decision_put_version(struct decision *d, const struct schema_version *v)
 void decision_put_registered(struct decision *d, int64_t id)
 {
     const struct schema_version *v = schemas_version(d->img, d->subject, d->new_version);
-    d->query = NULL; /* no format may fail a change that is made */
-    if (v != NULL && v->id == id)
-        decision_put_version(d, v);
-    else /* it is gone already */
+    if (v == NULL || v->id != id) { /* it is gone already */
         buffer_printf(&d->out, "{\"id\":%lld,\"version\":%d}", (long long)id, d->new_version);
+        return;
+    }
+    decision_put_version(d, v);
+    if (d->code == 0)
+        return;
+    d->code = 0; /* no format may fail a change that is made */
+    d->query = NULL;
+    buffer_clear(&d->out);
+    decision_put_version(d, v);
 }
 
 /* Several schemas may have the GUID. One that the caller may read comes first. */
@@ -113,62 +136,61 @@ static const struct image_schema *by_guid(struct decision *d, struct uuid guid,
     return found;
 }
 
-/* A consumer need not know its producers' context: it names subjects without one. So this returns
- * the first subject of that name that has the id, or if that is -1, any version. The default
- * context comes first. If none fits, it returns `subject`. */
-static struct slice subject_meant(struct decision *d, struct slice subject, int32_t id)
+/* Sets *use to the version by which the query's subject has the schema, or to NULL. */
+static const struct image_schema *schema_find(struct decision *d, const struct schema_version **use)
 {
-    struct buffer name = {0};
-    if (subject.size == 0 || subject_prefix(subject).size > 0)
-        return subject;
-    for (const struct image_schema *in = NULL; (in = schemas_contexts(d->img, in)) != NULL;) {
-        bool other = !slice_equal(in->context, DEFAULT_CONTEXT);
-        struct image_schema wanted = {.context = in->context, .id = id};
-        name.size = 0;
-        if (other)
-            buffer_printf(&name, ":" SLICE_FMT ":", SLICE_ARG(in->context));
-        buffer_append_slice(&name, subject);
-        const struct schema_version *v =
-            id < 0 ? schemas_versions(d->img, buffer_slice(&name), NULL)
-                   : schemas_uses(d->img, &wanted, buffer_slice(&name), NULL);
-        if (v != NULL) {
-            d->needs_newest |= other; /* the default context may have got it a moment ago */
-            subject = v->subject;
-            break;
-        }
-    }
-    buffer_deinit(&name);
-    return subject;
-}
-
-const struct image_schema *decision_schema(struct decision *d)
-{
-    struct slice subject = decision_qualify(d, decision_text(d, d->query, "subject"), d->prefix);
-    struct slice name = d->path->first->text;
+    struct slice subject = decision_text(d, d->query, "subject"), name = d->path->first->text;
+    struct slice context = subject_context(decision_qualify(d, subject, d->prefix));
+    struct envelope named = {.has_guid = json_get(d->path, "guid") != NULL};
     const struct image_schema *s = NULL;
-    struct uuid guid;
-    int64_t id;
-    if (json_get(d->path, "id") != NULL && slice_to_number(name, 0, INT32_MAX, &id))
-        s = schemas_find(d->img, subject_context(subject_meant(d, subject, (int32_t)id)),
-                         (int32_t)id);
-    else if (json_get(d->path, "guid") != NULL && guid_read(name, &guid))
-        s = by_guid(d, guid, d->prefix.size > 0 ? subject_context(d->prefix) : SLICE_NULL);
+    int64_t id = 0;
+    *use = NULL;
+    if (named.has_guid ? guid_read(name, &named.guid) : slice_to_number(name, 0, INT32_MAX, &id)) {
+        named.id = (int32_t)id;
+        *use = decision_find_use(d, subject, &named);
+        s = *use != NULL     ? schemas_find(d->img, (*use)->context, (*use)->id)
+            : named.has_guid ? by_guid(d, named.guid, decision_context(d))
+                             : schemas_find(d->img, context, named.id);
+    }
     if (s == NULL)
         decision_fail(d, REGISTRY_NO_SCHEMA, "Schema " SLICE_FMT " not found.", SLICE_ARG(name));
     return d->code == 0 && decision_needs_schema(d, s) ? s : NULL;
 }
 
+const struct image_schema *decision_schema(struct decision *d)
+{
+    return schema_find(d, &(const struct schema_version *){NULL});
+}
+
+/* The caller may read the schema, so there is one. It is soft-deleted only if all are. */
+static const struct schema_version *readable_use(struct decision *d, const struct image_schema *s)
+{
+    const struct schema_version *found = NULL, *v = NULL;
+    while ((found == NULL || found->deleted) &&
+           (v = schemas_uses(d->img, s, SLICE_NULL, v)) != NULL)
+        if (decision_may(d, v->subject, ACL_READ))
+            found = v;
+    return found;
+}
+
+/* The subject also tells readers in which context the references are. */
 void registry_get_schema(struct decision *d)
 {
-    const struct image_schema *s = decision_schema(d);
+    const struct schema_version *v;
+    const struct image_schema *s = schema_find(d, &v);
     if (s == NULL)
         return;
+    if (v == NULL || !decision_may(d, v->subject, ACL_READ))
+        v = readable_use(d, s);
     json_open(&d->out, '{');
+    json_key_text(&d->out, "subject", v->subject);
+    json_key_number(&d->out, "version", v->version);
     fields_put(d, s);
-    if (decision_flag(d, d->query, "fetchMaxId")) {
-        struct slice context = subject_prefix(schemas_uses(d->img, s, SLICE_NULL, NULL)->subject);
-        json_key_number(&d->out, "maxId", schemas_subject(d->img, context).last_id);
-    }
+    json_key(&d->out, "deleted");
+    json_bool(&d->out, v->deleted);
+    if (decision_flag(d, d->query, "fetchMaxId"))
+        json_key_number(&d->out, "maxId",
+                        schemas_subject(d->img, subject_prefix(v->subject)).last_id);
     json_close(&d->out, '}');
 }
 
@@ -181,8 +203,7 @@ void registry_get_schema_text(struct decision *d)
 
 void registry_get_version(struct decision *d)
 {
-    if (decision_version_number(d) > 0) /* this is how consumers fetch references */
-        d->subject = subject_meant(d, d->subject, -1);
+    decision_find_subject(d);
     const struct schema_version *v = decision_version(d, decision_flag(d, d->query, "deleted"));
     if (v != NULL)
         decision_put_version(d, v);
@@ -190,6 +211,7 @@ void registry_get_version(struct decision *d)
 
 void registry_get_version_text(struct decision *d)
 {
+    decision_find_subject(d);
     const struct schema_version *v = decision_version(d, decision_flag(d, d->query, "deleted"));
     if (v != NULL)
         text_put(d, schemas_find(d->img, v->context, v->id), buffer_append_slice);
@@ -223,6 +245,7 @@ static bool has_properties(const struct image_schema *s, const struct json *quer
 void registry_get_by_metadata(struct decision *d)
 {
     bool deleted = decision_flag(d, d->query, "deleted");
+    decision_find_subject(d);
     const struct schema_version *v = schemas_latest(d->img, d->subject, INT32_MAX, deleted);
     while (v != NULL && !has_properties(schemas_find(d->img, v->context, v->id), d->query))
         v = schemas_latest(d->img, d->subject, v->version - 1, deleted);
@@ -230,4 +253,13 @@ void registry_get_by_metadata(struct decision *d)
         decision_put_version(d, v);
     else if (decision_has_subject(d, deleted))
         decision_fail(d, REGISTRY_NO_SCHEMA, "Schema not found. No version has these properties.");
+}
+
+/* The registry has the name that Confluent's has by default. */
+void registry_get_cluster(struct decision *d)
+{
+    buffer_printf(&d->out, "{\"id\":\"\",\"scope\":{\"path\":[],\"clusters\":{");
+    json_key_text(&d->out, "kafka-cluster", d->img->cluster_id);
+    json_key_text(&d->out, "schema-registry-cluster", SLICE("schema-registry"));
+    buffer_printf(&d->out, "}}}");
 }

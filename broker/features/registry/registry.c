@@ -8,6 +8,7 @@
 
 #define READERS      (DOORS_WAITERS_MAX + 4)
 #define PARSERS      4
+#define COMPARERS    4
 #define STOP_LOOK_US 2000
 
 bool registry_is_on(const struct registry *r)
@@ -56,6 +57,7 @@ struct registry *registry_new(const struct services *services)
     r->access = config_text(config, CONFIG_AUTHORIZER) != NULL ? &r->access_settings : NULL;
     r->readers = work_queue_new("registry", READERS);
     r->parsers = work_queue_new("schemas", PARSERS);
+    r->comparers = work_queue_new("compatibility", COMPARERS);
     mutex_init(&r->cache.lock);
     list_init(&r->cache.by_use);
     mutex_init(&r->catch_ups.lock);
@@ -68,6 +70,7 @@ void registry_free(struct registry *r)
 {
     work_queue_free(r->readers);
     work_queue_free(r->parsers);
+    work_queue_free(r->comparers);
     registry_port_free(r->port);
     mutex_lock(&r->cache.lock);
     schema_cache_trim(&r->cache, 0, 0);
@@ -102,6 +105,7 @@ static void on_stop(void *state)
         usleep(STOP_LOOK_US);
     work_queue_stop(r->readers);
     work_queue_stop(r->parsers);
+    work_queue_stop(r->comparers);
 }
 
 static void on_free(void *state)

@@ -4,7 +4,7 @@
 #include "broker/core/access/acl/permits.h"
 #include "broker/features/registry/registry.h"
 #include "broker/subsystem.h"
-#include "proto/base/map.h"
+#include "proto/formats/imports.h"
 
 struct schema_cache {
     struct mutex lock;
@@ -27,7 +27,8 @@ struct registry {
     struct access_settings access_settings;
     struct registry_port *port; /* NULL: there is no listener */
     struct work_queue *readers; /* logins and GET, which must not wait behind the parsers */
-    struct work_queue *parsers;
+    struct work_queue *parsers; /* other requests and validation, until they have to compare */
+    struct work_queue *comparers;
     struct schema_cache cache;
     struct catch_ups catch_ups;
     _Atomic bool joined; /* this process has registered with the cluster */
@@ -48,10 +49,8 @@ void schema_cache_trim(struct schema_cache *cache, size_t bytes_max, size_t coun
 /* Collects what schema_parse() needs of a schema's references. Zero it, and set the first three. */
 struct schema_imports {
     const struct image *img;
-    enum schema_type type;
     struct buffer *why;
-    VEC(struct schema_import) list;
-    struct map names;
+    struct imports found; /* only its type */
     bool failed;
 };
 void schema_imports_add(struct schema_imports *all, struct slice name, struct slice subject,

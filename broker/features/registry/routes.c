@@ -6,6 +6,7 @@
 
 #include "broker/core/http/url.h"
 #include "proto/base/utf8.h"
+#include "proto/text/text_file.h"
 
 #define BODY_MEMORY_MAX (16 << 20)
 #define BODY_DEPTH_MAX  32
@@ -63,6 +64,7 @@ void decision_deinit(struct decision *d)
     permits_free(d->permits);
     buffer_deinit(&d->out);
     buffer_deinit(&d->command);
+    buffer_deinit(&d->body_text);
 }
 
 /* A base URL with a slash at its end makes clients send two. */
@@ -73,6 +75,14 @@ static struct slice without_slashes(struct slice path)
     return path;
 }
 
+struct slice decision_prefix_of(struct decision *d, struct slice context)
+{
+    if (context.data[0] != ':')
+        context = arena_printf(&d->arena, ":%s" SLICE_FMT ":", context.data[0] == '.' ? "" : ".",
+                               SLICE_ARG(context));
+    return subject_prefix(decision_qualify(d, context, SLICE("")));
+}
+
 /* Takes "contexts/NAME/" off the path. */
 static struct slice context_take(struct decision *d, struct slice path)
 {
@@ -80,11 +90,9 @@ static struct slice context_take(struct decision *d, struct slice path)
     if (!slice_next(&rest, '/', &first) || !slice_equals_text(first, "contexts") ||
         !slice_next(&rest, '/', &name) || name.size == 0 || slice_is_null(rest))
         return path;
-    name = url_match(&d->arena, "{name}", name)->first->text;
-    if (name.data[0] != ':')
-        name = arena_printf(&d->arena, ":%s" SLICE_FMT ":", name.data[0] == '.' ? "" : ".",
-                            SLICE_ARG(name));
-    d->subject = d->prefix = subject_prefix(decision_qualify(d, name, SLICE("")));
+    d->subject = d->prefix =
+        decision_prefix_of(d, url_match(&d->arena, "{name}", name)->first->text);
+    d->has_context = true;
     return without_slashes(rest);
 }
 
@@ -119,7 +127,10 @@ static void subject_read(struct decision *d)
 static void body_read(struct decision *d)
 {
     size_t stop = 0;
-    d->body = json_read_strict(&d->arena, d->request->body, BODY_DEPTH_MAX, &stop);
+    struct slice text = d->request->body; /* curl sends a file as its editor has saved it */
+    if (text.size > 0 && text_decode(text, &d->body_text) == NULL)
+        text = buffer_slice(&d->body_text);
+    d->body = json_read_strict(&d->arena, text, BODY_DEPTH_MAX, &stop);
     if (d->body == NULL || d->body->kind != JSON_MAP)
         decision_fail(d, 400, "The body must be a JSON object. It was read up to byte %zu.", stop);
 }

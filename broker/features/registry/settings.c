@@ -124,26 +124,55 @@ void registry_get_config(struct decision *d)
     config_show(d, REGISTRY_NO_LEVEL);
 }
 
+/* Settings that this registry lacks may only say what it does anyway. Returns whether the body has
+ * any of them. */
+static bool others_check(struct decision *d)
+{
+    static const char *const OTHERS[] = {
+        "alias",           "aliasForDeks",     "compatibilityGroup",
+        "defaultMetadata", "overrideMetadata", "validateFields",
+        "defaultRuleSet",  "overrideRuleSet"};
+    struct slice policy = decision_text(d, d->body, "compatibilityPolicy");
+    bool has_any = json_get(d->body, "compatibilityPolicy") != NULL ||
+                   json_get(d->body, "validateNewSchemas") != NULL ||
+                   json_get(d->body, "validateRules") != NULL; /* there are no rules */
+    FOR_EACH (name, OTHERS, ARRAY_COUNT(OTHERS)) {
+        decision_unsupported(d, *name, strstr(*name, "RuleSet") ? REGISTRY_BAD_RULES : 422);
+        has_any |= json_get(d->body, *name) != NULL;
+    }
+    if (policy.size > 0 && !slice_equal_any_case(policy, SLICE("STRICT")))
+        decision_fail(d, 422,
+                      "This registry has only the \"compatibilityPolicy\" STRICT. It matters only "
+                      "for JSON Schema: an open object can gain properties at the level FORWARD.");
+    if (decision_field(d->body, "validateNewSchemas") != NULL &&
+        !decision_flag(d, d->body, "validateNewSchemas"))
+        decision_fail(d, 422,
+                      "This registry cannot switch \"validateNewSchemas\" off. The mode IMPORT "
+                      "takes a schema without checks.");
+    return has_any;
+}
+
+/* A field that is missing stays as it is, and one that is null is inherited again. */
 void registry_put_config(struct decision *d)
 {
-    static const char *const OTHERS[] = {"alias", "compatibilityGroup", "defaultMetadata",
-                                         "overrideMetadata", "validateFields"};
     struct slice word = decision_text(d, d->body, "compatibility");
-    struct subject_settings own = own_of(d),
-                            given = {.compatibility = number_of(word, COMPATIBILITY_NAMES)};
-    decision_unsupported(d, "defaultRuleSet", REGISTRY_BAD_RULES);
-    decision_unsupported(d, "overrideRuleSet", REGISTRY_BAD_RULES);
-    FOR_EACH (name, OTHERS, ARRAY_COUNT(OTHERS))
-        decision_unsupported(d, *name, 422);
+    struct subject_settings own = own_of(d);
+    bool has_others = others_check(d), has_level = json_get(d->body, "compatibility") != NULL;
+    bool has_normalize = json_get(d->body, "normalize") != NULL;
+    if (has_level)
+        own.compatibility = number_of(word, COMPATIBILITY_NAMES);
     if (decision_field(d->body, "normalize") != NULL)
-        given.normalize = decision_flag(d, d->body, "normalize") ? NORMALIZE_YES : NORMALIZE_NO;
-    if (given.compatibility == 0 && (!slice_is_null(word) || given.normalize == 0))
+        own.normalize = decision_flag(d, d->body, "normalize") ? NORMALIZE_YES : NORMALIZE_NO;
+    else if (has_normalize)
+        own.normalize = 0;
+    /* The answer of GET has "compatibilityLevel", which a PUT must not drop. */
+    bool is_lost = !has_level && !has_normalize &&
+                   (!has_others || decision_field(d->body, "compatibilityLevel") != NULL);
+    if (is_lost || (!slice_is_null(word) && own.compatibility == 0))
         decision_fail(d, REGISTRY_BAD_LEVEL,
                       "Invalid compatibility level. The field \"compatibility\" takes NONE, "
                       "BACKWARD, FORWARD or FULL, the last three also with _TRANSITIVE.");
-    own.compatibility = given.compatibility ?: own.compatibility;
-    own.normalize = given.normalize ?: own.normalize;
-    config_put(d, "compatibility", given);
+    config_put(d, "compatibility", own);
     if (decision_mode_allows(d))
         store(d, own);
 }
@@ -183,8 +212,9 @@ static bool is_empty(const struct image *img, struct slice name)
 void registry_put_mode(struct decision *d)
 {
     struct subject_settings own = own_of(d);
+    const struct json *given = json_get(d->body, "mode");
     own.mode = number_of(decision_text(d, d->body, "mode"), MODE_NAMES);
-    if (own.mode == 0)
+    if (own.mode == 0 && (given == NULL || given->kind != JSON_NULL))
         decision_fail(d, REGISTRY_BAD_MODE,
                       "Invalid mode. The field \"mode\" takes READWRITE, READONLY, "
                       "READONLY_OVERRIDE or IMPORT.");
@@ -195,14 +225,39 @@ void registry_put_mode(struct decision *d)
             decision_fail(d, REGISTRY_NOT_PERMITTED,
                           "There are schemas already. To import beside them, add force=true.");
     }
-    buffer_printf(&d->out, "{\"mode\":\"%s\"}", MODE_NAMES[own.mode]);
+    if (own.mode != 0)
+        buffer_printf(&d->out, "{\"mode\":\"%s\"}", MODE_NAMES[own.mode]);
+    else
+        buffer_printf(&d->out, "{}");
     store(d, own);
 }
 
+/* The first subject of the context d->subject that has a mode of its own, or NULL. */
+static const struct schema_subject *subject_with_mode(const struct decision *d)
+{
+    const struct schema_subject *s = NULL;
+    while ((s = schemas_subjects(d->img, d->subject, s)) != NULL)
+        if (s->settings.mode != 0 && subject_plain(s->name).size > 0 &&
+            slice_equal(subject_prefix(s->name), d->subject))
+            break;
+    return s;
+}
+
+/* Each subject takes a command of its own. The context comes last, so a request that is cut short
+ * can be repeated. */
 void registry_delete_mode(struct decision *d)
 {
+    bool recursive = decision_flag(d, d->query, "recursive");
+    const struct schema_subject *inner = recursive ? subject_with_mode(d) : NULL;
+    d->needs_newest |= recursive;
+    d->goes_on = inner != NULL;
+    if (inner != NULL)
+        d->subject = arena_copy(&d->arena, inner->name);
     struct subject_settings own = own_of(d);
-    mode_show(d, REGISTRY_NO_SUBJECT);
+    if (recursive && own.mode == 0)
+        buffer_printf(&d->out, "{}");
+    else
+        mode_show(d, REGISTRY_NO_SUBJECT);
     own.mode = 0;
     store(d, own);
 }

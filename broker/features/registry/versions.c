@@ -1,22 +1,23 @@
 /* The routes that get a schema: they look it up, test it, register it, or import it. */
 #include "broker/features/registry/draft.h"
+#include "broker/features/registry/properties.h"
 #include "coord/image/schema_mirror.h"
+
+#define BYTES_PER_STEP 4 /* of a parsed schema: parsing takes time, too */
 
 /* --- Compatibility --- */
 
-static void direction_check(const struct schema *own, const struct schema *old, int32_t version,
-                            bool backward, struct buffer *lines)
+/* Frees `why`. */
+static void obstacles_add(struct buffer *lines, struct buffer *why, int32_t version, bool backward)
 {
-    struct buffer why = {0};
-    bool reads = backward ? schema_reads(own, old, &why) : schema_reads(old, own, &why);
-    struct slice rest = reads ? SLICE_NULL : slice_trim(buffer_slice(&why)), line;
+    struct slice rest = why->size > 0 ? slice_trim(buffer_slice(why)) : SLICE_NULL, line;
     while (slice_next(&rest, '\n', &line))
         buffer_printf(lines,
                       backward ? "The new schema cannot read records of version %d: " SLICE_FMT "\n"
                                : "Version %d cannot read records of the new schema: " SLICE_FMT
                                  "\n",
                       version, SLICE_ARG(line));
-    buffer_deinit(&why);
+    buffer_deinit(why);
 }
 
 static void version_check(struct decision *d, const struct draft *draft,
@@ -30,12 +31,28 @@ static void version_check(struct decision *d, const struct draft *draft,
                       "Version %d cannot be compared, because it is not valid: " SLICE_FMT "\n",
                       v->version, SLICE_ARG(old->why));
     } else {
-        if (level != COMPATIBILITY_FORWARD && level != COMPATIBILITY_FORWARD_TRANSITIVE)
-            direction_check(draft->parsed, old->schema, v->version, true, lines);
-        if (level != COMPATIBILITY_BACKWARD && level != COMPATIBILITY_BACKWARD_TRANSITIVE)
-            direction_check(draft->parsed, old->schema, v->version, false, lines);
+        struct buffer backward = {0}, forward = {0};
+        d->steps += schema_memory_bytes(old->schema) / BYTES_PER_STEP;
+        if (level != COMPATIBILITY_FORWARD && level != COMPATIBILITY_FORWARD_TRANSITIVE &&
+            !schema_reads(draft->parsed, old->schema, &d->steps, &backward))
+            obstacles_add(lines, &backward, v->version, true);
+        if (level != COMPATIBILITY_BACKWARD && level != COMPATIBILITY_BACKWARD_TRANSITIVE &&
+            !schema_reads(old->schema, draft->parsed, &d->steps, &forward))
+            obstacles_add(lines, &forward, v->version, false);
     }
     registry_release(old);
+}
+
+/* A request that has compared before, and has lost a race, gets no verdict from the rest. */
+static void budget_refuse(struct decision *d, bool had_all, int32_t version, struct buffer *lines)
+{
+    if (had_all)
+        buffer_printf(lines,
+                      "Version %d was not compared, because the newer ones took too many steps. "
+                      "Delete old versions, or use a level without _TRANSITIVE\n",
+                      version);
+    else
+        decision_fail(d, REGISTRY_UNAVAILABLE, "The subject has changed meanwhile. Try again.");
 }
 
 /* Returns a line for each obstacle in the newest version that has any. It compares with `only`, or
@@ -47,8 +64,18 @@ static struct slice obstacles_of(struct decision *d, const struct draft *draft,
     bool all = only == NULL && level >= COMPATIBILITY_BACKWARD_TRANSITIVE;
     const struct schema_version *v = only ?: schemas_latest(d->img, d->subject, INT32_MAX, false);
     struct buffer lines = {0};
-    while (level != COMPATIBILITY_NONE && v != NULL && lines.size == 0) {
-        version_check(d, draft, v, &lines);
+    bool has_all_steps = d->steps == 0;
+    if (d->code != 0 || level == COMPATIBILITY_NONE || v == NULL)
+        return SLICE("");
+    if (d->must_not_compare) {
+        d->wants_to_compare = d->needs_newest = true;
+        decision_fail(d, REGISTRY_UNAVAILABLE, "The schemas are not compared yet.");
+    }
+    while (d->code == 0 && v != NULL && lines.size == 0) {
+        if (d->steps <= SCHEMA_REQUEST_STEPS_MAX)
+            version_check(d, draft, v, &lines);
+        else
+            budget_refuse(d, has_all_steps, v->version, &lines);
         v = all ? schemas_latest(d->img, d->subject, v->version - 1, false) : NULL;
     }
     struct slice text = arena_copy(&d->arena, buffer_slice(&lines));
@@ -89,24 +116,55 @@ void registry_test(struct decision *d)
 
 /* --- Looking up --- */
 
-/* The second key finds a .proto file by its descriptor. */
+/* The normalized form finds a .proto file by its descriptor. */
+static const struct schema_version *version_find(struct decision *d)
+{
+    struct draft_search search = {decision_flag(d, d->query, "deleted"), .is_generous = true};
+    const struct schema_version *v = NULL;
+    struct draft draft = {0};
+    if (decision_has_subject(d, search.deleted) && draft_read(d, false, &draft) &&
+        (v = draft_find(d, &draft, search)) == NULL && draft_is_valid(d, &draft))
+        decision_fail(d, REGISTRY_NO_SCHEMA,
+                      "Schema not found in the subject '" SLICE_FMT
+                      "'. Docs, defaults, properties and references count, too.",
+                      SLICE_ARG(d->subject));
+    d->searched_bytes +=
+        d->request->body.size + (draft.parsed ? schema_memory_bytes(draft.parsed) : 0);
+    schema_free(draft.parsed);
+    return v;
+}
+
+/* Producers look up, too. So another context counts only if its id leads readers back to it. */
+static const struct schema_version *version_find_elsewhere(struct decision *d)
+{
+    struct slice name = decision_text(d, d->path, "subject"), own = d->subject,
+                 message = d->message;
+    const struct schema_version *v = NULL, *other = NULL;
+    int code = d->code;
+    while (v == NULL && d->searched_bytes <= SCHEMA_REQUEST_MEMORY_MAX &&
+           (other = decision_namesakes(d, name, other)) != NULL) {
+        d->code = 0;
+        d->subject = other->subject;
+        v = slice_equal(other->subject, own) ? NULL : version_find(d);
+        if (v != NULL &&
+            !slice_equal(decision_find_use(d, name, &(struct envelope){.id = v->id})->subject,
+                         v->subject))
+            v = NULL;
+    }
+    d->code = v != NULL ? 0 : code;
+    d->message = message;
+    d->subject = own;
+    return v;
+}
+
 void registry_look_up(struct decision *d)
 {
-    bool deleted = decision_flag(d, d->query, "deleted");
-    struct draft draft = {0};
-    if (decision_has_subject(d, deleted) && draft_read(d, false, &draft)) {
-        const struct schema_version *v =
-            draft_find(d, &draft, SCHEMA_KEY_PRINTED, deleted)
-                ?: draft_find(d, &draft, SCHEMA_KEY_NORMALIZED, deleted);
-        if (v != NULL)
-            decision_put_version(d, v);
-        else if (draft_is_valid(d, &draft))
-            decision_fail(d, REGISTRY_NO_SCHEMA,
-                          "Schema not found in the subject '" SLICE_FMT
-                          "'. Docs, defaults, properties and references count, too.",
-                          SLICE_ARG(d->subject));
-    }
-    schema_free(draft.parsed);
+    const struct schema_version *v = version_find(d);
+    /* An invalid schema may only lack its references, which are in the other context. */
+    if (d->code / 100 == 404 || d->code == REGISTRY_BAD_SCHEMA)
+        v = version_find_elsewhere(d);
+    if (v != NULL)
+        decision_put_version(d, v);
 }
 
 /* --- Adding --- */
@@ -148,13 +206,18 @@ static void version_add(struct decision *d, struct draft *draft)
         decision_fail(d, REGISTRY_NOT_PERMITTED,
                       "In the mode IMPORT, a new version needs an \"id\". After the import, set "
                       "READWRITE with PUT /mode.");
-    else if (decision_mode_allows(d) &&
-             (c->schema.id > 0 || (c->version > 0 && c->version != version)))
+    else if (decision_mode_allows(d) && c->schema.id > 0)
         decision_fail(d, REGISTRY_NOT_PERMITTED,
-                      "You can choose \"id\" and \"version\" only in the mode IMPORT. Set it with "
-                      "PUT /mode.");
+                      "You can choose the \"id\" only in the mode IMPORT. Set it with PUT /mode.");
+    if (c->version > 0 && c->version != version) {
+        d->needs_newest = true;
+        decision_fail(d, REGISTRY_BAD_SCHEMA,
+                      "The next \"version\" is %d. You can choose another one only in the mode "
+                      "IMPORT.",
+                      version);
+    }
     references_check(d, c);
-    struct slice obstacles = d->code == 0 ? obstacles_of(d, draft, NULL) : SLICE("");
+    struct slice obstacles = obstacles_of(d, draft, NULL);
     if (obstacles.size > 0)
         decision_fail(d, REGISTRY_INCOMPATIBLE,
                       "Schema being registered is incompatible with an earlier schema of the "
@@ -165,6 +228,8 @@ static void version_add(struct decision *d, struct draft *draft)
     if (slice_is_null(c->schema.metadata))
         c->schema.metadata =
             last != NULL ? schemas_find(d->img, last->context, last->id)->metadata : SLICE("");
+    if (c->version != 0 || schema_metadata_is_stamped(c->schema.metadata))
+        c->schema.metadata = schema_metadata_stamp(d, c->schema.metadata, version);
     c->schema.id = -1;
     c->version = version;
     draft_set_guid(draft);
@@ -175,12 +240,17 @@ static void version_add(struct decision *d, struct draft *draft)
 static void version_register(struct decision *d, struct draft *draft)
 {
     const struct put_schema *c = &draft->put;
-    const struct schema_version *v = draft_find(d, draft, SCHEMA_KEY_PRINTED, false);
-    if (v == NULL && (draft->normalize || c->subject.settings.mode != SUBJECT_READWRITE ||
-                      schemas_holder(d->img) != NULL))
-        v = draft_find(d, draft, SCHEMA_KEY_NORMALIZED, false);
-    if (v != NULL && (c->schema.id <= 0 || c->schema.id == v->id) &&
-        (c->version <= 0 || c->version == v->version))
+    const struct schema_version *last = schemas_latest(d->img, d->subject, INT32_MAX, false);
+    struct draft_search search = {
+        .is_generous = c->subject.settings.mode != SUBJECT_READWRITE || schemas_holder(d->img),
+        .id = c->schema.id,
+        .version = c->version < 0 && last != NULL ? last->version : c->version};
+    const struct schema_version *v = last != NULL ? draft_find(d, draft, search) : NULL;
+    bool is_not_last = last != NULL && (v == NULL || v->version != last->version);
+    if (decision_flag(d, d->body, "propagateSchemaTags") && is_not_last &&
+        registry_may_have_tags(schemas_find(d->img, last->context, last->id)))
+        decision_unsupported(d, "propagateSchemaTags", 422);
+    else if (v != NULL)
         decision_put_version(d, v);
     else if (draft_is_valid(d, draft))
         version_add(d, draft);

@@ -96,7 +96,7 @@ const void *avro_parse(struct arena *arena, const struct schema_source *source, 
 void avro_print(const void *parsed, enum schema_form form, struct buffer *out);
 /* Whether two definitions of a name differ at most in their docs and aliases. */
 bool avro_prints_alike(const struct avro_type *a, const struct avro_type *b);
-bool avro_reads(const void *reader, const void *writer, struct buffer *why);
+bool avro_reads(const void *reader, const void *writer, size_t *steps, struct buffer *why);
 bool avro_decode(const void *parsed, struct schema_record record, struct buffer *json,
                  struct buffer *why);
 /* The branch that the body has, if the type is a union. Otherwise the type itself. */

@@ -199,7 +199,7 @@ static bool reads(struct comparison *c, struct pair p, const struct avro_path *p
     return good;
 }
 
-bool avro_reads(const void *reader, const void *writer, struct buffer *why)
+bool avro_reads(const void *reader, const void *writer, size_t *steps, struct buffer *why)
 {
     struct comparison c = {.why = why};
     bool good = reads(&c, (struct pair){reader, writer}, NULL);
@@ -207,6 +207,7 @@ bool avro_reads(const void *reader, const void *writer, struct buffer *why)
         buffer_printf(
             why, "the schemas are nested too deeply, or comparing them takes more than %d steps\n",
             SCHEMA_COMPARE_STEPS_MAX);
+    *steps += SCHEMA_SMALL_STEPS * MIN(c.steps, SCHEMA_COMPARE_STEPS_MAX);
     map_deinit(&c.fitting);
     map_deinit(&c.failed);
     map_deinit(&c.reported);

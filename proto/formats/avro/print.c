@@ -2,6 +2,7 @@
 #include "proto/base/map.h"
 #include "proto/base/vec.h"
 #include "proto/formats/avro/avro.h"
+#include "proto/formats/decimal.h"
 
 struct printer {
     struct buffer *out;
@@ -10,6 +11,8 @@ struct printer {
     int depth;
     bool is_sorted;
     bool is_outline; /* without docs, aliases, and the definitions of other types */
+    bool is_meaning; /* SCHEMA_MEANING */
+    bool is_cut;     /* at the limit of the depth */
 };
 
 /* Keys that are not the user's own properties. The first one counts only for enums. */
@@ -73,19 +76,53 @@ static void alias_print(struct printer *p, struct slice name)
     buffer_deinit(&dotted);
 }
 
-static void aliases_print(struct printer *p, const struct json *alias, bool of_type)
+static int by_text(const void *a, const void *b)
 {
-    if (alias == NULL || p->is_outline)
+    const struct json *const *x = a, *const *y = b;
+    return slice_compare((*x)->text, (*y)->text);
+}
+
+static void aliases_print(struct printer *p, const struct json *first, bool of_type)
+{
+    if (first == NULL || p->is_outline)
         return;
+    const struct json list = {.kind = JSON_LIST, .first = (struct json *)first};
+    const struct json **aliases = json_items(&list, false);
+    if (p->is_meaning)
+        qsort(aliases, json_count(&list), sizeof(*aliases), by_text);
     json_key(p->out, "aliases");
     json_open(p->out, '[');
-    for (; alias != NULL; alias = alias->next) {
+    for (const struct json **at = aliases; *at != NULL; at++) {
         if (of_type)
-            alias_print(p, alias->text);
+            alias_print(p, (*at)->text);
         else
-            json_text(p->out, alias->text);
+            json_text(p->out, (*at)->text);
     }
     json_close(p->out, ']');
+    free(aliases);
+}
+
+/* The order of a default's keys has no meaning. And JavaScript and Go write 1.0 as 1. */
+static void meaning_print(struct buffer *out, const struct json *value)
+{
+    __int128 whole;
+    bool is_map = value->kind == JSON_MAP;
+    if (value->kind == JSON_NUMBER && decimal_read_whole(value->text, &whole) &&
+        whole == (int64_t)whole) {
+        json_number(out, (int64_t)whole);
+    } else if (value->first == NULL) {
+        json_write(out, value, false);
+    } else {
+        const struct json **items = json_items(value, is_map);
+        json_open(out, is_map ? '{' : '[');
+        for (const struct json **at = items; *at != NULL; at++) {
+            if (is_map)
+                json_key_slice(out, (*at)->key);
+            meaning_print(out, *at);
+        }
+        json_close(out, is_map ? '}' : ']');
+        free(items);
+    }
 }
 
 static void field_print(struct printer *p, const struct avro_member *m)
@@ -98,7 +135,10 @@ static void field_print(struct printer *p, const struct avro_member *m)
         text_print(p, m->source, "doc");
     if (m->fallback != NULL) {
         json_key(p->out, "default");
-        json_write(p->out, m->fallback, false);
+        if (p->is_meaning)
+            meaning_print(p->out, m->fallback);
+        else
+            json_write(p->out, m->fallback, false);
     }
     if (!slice_equals_text(avro_text(m->source, "order"), "ascending"))
         text_print(p, m->source, "order");
@@ -161,13 +201,13 @@ static void definition_print(struct printer *p, const struct avro_type *t)
 static void type_print(struct printer *p, const struct avro_type *t)
 {
     if (p->depth > SCHEMA_JSON_DEPTH_MAX)
-        return; /* the parser refuses this schema */
-    if (t->kind == AVRO_UNION)
+        p->is_cut = true; /* the parser refuses that, unless it lies in the references */
+    else if (t->kind == AVRO_UNION)
         members_print(p, t);
     else if (t->kind <= AVRO_STRING && !has_properties(t))
         json_text(p->out, t->name);
-    else if (t->kind >= AVRO_RECORD &&
-             (p->is_outline || t->is_imported || map_put(&p->printed, t->name, p) != NULL))
+    else if (t->kind >= AVRO_RECORD && (p->is_outline || (t->is_imported && !p->is_meaning) ||
+                                        map_put(&p->printed, t->name, p) != NULL))
         name_print(p, t->name);
     else
         definition_print(p, t);
@@ -175,8 +215,11 @@ static void type_print(struct printer *p, const struct avro_type *t)
 
 void avro_print(const void *parsed, enum schema_form form, struct buffer *out)
 {
-    struct printer p = {.out = out, .is_sorted = form == SCHEMA_NORMALIZED};
+    struct printer p = {.out = out, .is_meaning = form == SCHEMA_MEANING};
+    p.is_sorted = form == SCHEMA_NORMALIZED || p.is_meaning;
     type_print(&p, parsed);
+    if (p.is_meaning && p.is_cut)
+        buffer_clear(out);
     map_deinit(&p.printed);
 }
 

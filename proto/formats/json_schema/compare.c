@@ -111,31 +111,70 @@ static bool excludes(struct js_proof *p, const struct js_value *schema, struct j
 
 /* --- The reader's keywords --- */
 
-/* The allowance for objects is that of Confluent's registry. Without it, no kind of event could be
- * added to a oneOf of open objects. */
-static bool fits_no_other(struct js_proof *p, const struct js_value *branch, struct js_facts w)
+/* Without a "type" such schemas accept all that is no object, but their authors do not mean
+ * that. */
+static bool mean_objects(struct js_proof *p, const struct js_link *schemas)
+{
+    bool has_names = false;
+    JS_FOR_EACH (part, p, schemas) {
+        if (part->schema->rules->types != JS_ANY)
+            return false;
+        has_names |= js_word(part->schema, JS_PROPERTIES) || js_word(part->schema, JS_REQUIRED);
+    }
+    return has_names;
+}
+
+static bool means_objects(struct js_proof *p, const struct js_value *schema)
+{
+    return mean_objects(p, js_with(p, JS_NO_FACTS, schema).parts);
+}
+
+/* Whether the branch is sure to accept every value of the writer. A `format` leaves a doubt. */
+static bool swallows(struct js_proof *p, const struct js_value *branch, struct js_facts w)
+{
+    if (!js_covers_exactly(p, branch, w) || means_objects(p, branch))
+        return false;
+    JS_FOR_EACH (part, p, js_with(p, JS_NO_FACTS, branch).parts)
+        if (js_member(part->schema, SLICE("format")) != NULL)
+            return false;
+    return true;
+}
+
+/* Returns another branch that stands in the way, or NULL. As in Confluent's registry, branches may
+ * overlap. Otherwise no kind of event could be added to a oneOf of open objects, nor an array
+ * beside another one. But if all values of a type fit two branches, none of them can be read any
+ * more. */
+static const struct js_value *rival_of(struct js_proof *p, const struct js_value *branch,
+                                       struct js_facts w)
 {
     if (w.types == JS_OBJECT && !p->is_exact)
-        return true;
+        return NULL;
+    const struct js_value *choices = w.chosen != NULL ? w.chosen->schema->parent : NULL;
+    bool may_overlap = !p->is_exact &&
+                       (choices == NULL || choices == js_word(choices->parent, JS_ONE_OF)) &&
+                       (!means_objects(p, branch) || mean_objects(p, w.parts));
     FOR_EACH (other, branch->parent->items, branch->parent->count)
-        if (other != branch && !excludes(p, other, w))
-            return js_obstacle(p, other,
-                               "a value of the writer may fit this branch and another one, which "
-                               "oneOf forbids. Use anyOf");
-    return true;
+        if (other != branch && !excludes(p, other, w) && (!may_overlap || swallows(p, other, w)))
+            return other;
+    return NULL;
 }
 
 /* The writer has one type here. Most branches keep their position, so the search begins there. */
 static bool covers_by_branch(struct js_proof *p, const struct js_value *reader, enum js_keyword k,
                              struct js_facts w)
 {
-    const struct js_value *branches = js_word(reader, k);
+    const struct js_value *branches = js_word(reader, k), *rival = NULL;
     size_t start = w.chosen ? (size_t)(w.chosen->schema - w.chosen->schema->parent->items) : 0;
     for (size_t i = 0; i < branches->count; i++) {
         const struct js_value *branch = &branches->items[(start + i) % branches->count];
-        if (js_covers_quietly(p, branch, w))
-            return k == JS_ANY_OF || fits_no_other(p, branch, w);
+        if (js_covers_quietly(p, branch, w) &&
+            (k == JS_ANY_OF || (rival = rival_of(p, branch, w)) == NULL))
+            return true;
     }
+    if (rival != NULL)
+        return js_obstacle(p, rival,
+                           "a value of the writer may fit this branch and another one, which "
+                           "oneOf forbids. Use anyOf");
     js_obstacle(p, branches,
                 "no branch of the reader accepts every %t of the writer. Keep a branch for it",
                 w.types);
@@ -210,6 +249,17 @@ static bool covers_keywords(struct js_proof *p, const struct js_value *reader, s
 
 /* --- The writer's cases --- */
 
+/* Then null, for example, fits two branches, and covers_by_branch() has to judge that. */
+static bool has_branch_for_objects(struct js_proof *p, const struct js_value *reader)
+{
+    JS_FOR_EACH (part, p, js_with(p, JS_NO_FACTS, reader).parts)
+        FOR_EACH (branch, js_schemas(part->schema, JS_ONE_OF),
+                  js_schemas_count(part->schema, JS_ONE_OF))
+            if (means_objects(p, branch))
+                return true;
+    return false;
+}
+
 /* Tries each value, if the writer lists them. Leaves the types in *w that are still in doubt. */
 static bool covers_values(struct js_proof *p, const struct js_value *reader, struct js_facts *w)
 {
@@ -224,7 +274,7 @@ static bool covers_values(struct js_proof *p, const struct js_value *reader, str
         if (answer == JS_YES || !js_may_be(p, *w, v))
             continue;
         doubtful |= js_type_of(v);
-        if (answer == JS_NO)
+        if (answer == JS_NO && (p->is_exact || !has_branch_for_objects(p, reader)))
             holds = js_obstacle(p, reader,
                                 "the writer allows the value %v, but the reader does not. Keep it "
                                 "in both",
@@ -301,7 +351,8 @@ static bool same_documents(const struct js_schema *a, const struct js_schema *b)
     return same;
 }
 
-bool js_reads(const struct js_schema *reader, const struct js_schema *writer, struct buffer *why)
+bool js_reads(const struct js_schema *reader, const struct js_schema *writer, size_t *steps,
+              struct buffer *why)
 {
     struct js_proof p;
     if (same_documents(reader, writer))
@@ -321,6 +372,7 @@ bool js_reads(const struct js_schema *reader, const struct js_schema *writer, st
                            "register this version at the level NONE\n");
         holds = false;
     }
+    *steps += (size_t)(JSON_SCHEMA_STEPS_MAX - p.steps_left);
     js_proof_deinit(&p);
     return holds;
 }

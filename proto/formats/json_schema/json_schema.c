@@ -14,9 +14,9 @@ static void print(const void *parsed, enum schema_form form, struct buffer *out)
     js_value_print(s->documents, form == SCHEMA_NORMALIZED, out);
 }
 
-static bool reads(const void *reader, const void *writer, struct buffer *why)
+static bool reads(const void *reader, const void *writer, size_t *steps, struct buffer *why)
 {
-    return js_reads(reader, writer, why);
+    return js_reads(reader, writer, steps, why);
 }
 
 static bool fits(size_t size, struct buffer *why)

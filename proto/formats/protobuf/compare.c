@@ -1,7 +1,7 @@
 /*
- * Whether one schema reads the records of another. Messages are paired by their full names, and
- * fields by their numbers. Each pair is compared once: all messages of the writer's own file, and
- * the imported ones that those use.
+ * Whether one schema reads the records of another. Messages are paired by their names within their
+ * packages, and fields by their numbers. Each pair is compared once: all messages of the writer's
+ * own file, and the imported ones that those use.
  */
 #include <stdarg.h>
 #include <stdio.h>
@@ -11,10 +11,14 @@
 
 #define TYPE_TEXT_SIZE 256
 
+struct pair {
+    const struct pb_message *reader, *writer;
+};
+
 struct comparison {
     struct buffer *why;
     int obstacles;
-    VEC(const struct pb_message *) queue; /* the writer's */
+    VEC(struct pair) queue;
     struct map queued;
 };
 
@@ -33,10 +37,18 @@ static void refuse(struct comparison *c, const struct pb_decl *at, const char *f
                   SLICE_ARG(at->name), reason);
 }
 
-static void enqueue(struct comparison *c, const struct pb_message *m)
+static void enqueue(struct comparison *c, struct pair p)
 {
-    if (map_put(&c->queued, MAP_KEY(m), c) == NULL)
-        vec_push(&c->queue, m);
+    if (map_put(&c->queued, MAP_KEY(p), c) == NULL)
+        vec_push(&c->queue, p);
+}
+
+/* An imported message may move to another package, since records do not have its name. */
+static struct slice name_in_package(const struct pb_message *m)
+{
+    struct slice name = m->decl.full_name, package = m->decl.file->package;
+    size_t skipped = package.size > 0 ? package.size + 1 : 0;
+    return slice_of(name.data + skipped, name.size - skipped);
 }
 
 static bool type_reads(struct comparison *c, const struct pb_field *r, const struct pb_field *w)
@@ -49,9 +61,10 @@ static bool type_reads(struct comparison *c, const struct pb_field *r, const str
     if (wm->is_map_entry)
         return type_reads(c, rm->by_number.items[0], wm->by_number.items[0]) &&
                type_reads(c, rm->by_number.items[1], wm->by_number.items[1]);
-    if (!slice_equal(rm->decl.full_name, wm->decl.full_name))
+    if (!slice_equal(rm->decl.full_name, wm->decl.full_name) &&
+        !slice_equal(name_in_package(rm), name_in_package(wm)))
         return false;
-    enqueue(c, wm);
+    enqueue(c, (struct pair){rm, wm});
     return true;
 }
 
@@ -145,7 +158,7 @@ static void compare_messages(struct comparison *c, const struct pb_message *read
     compare_oneofs(c, reader, writer);
 }
 
-bool pb_reads(const void *reader, const void *writer, struct buffer *why)
+bool pb_reads(const void *reader, const void *writer, size_t *steps, struct buffer *why)
 {
     const struct pb_schema *r = reader, *w = writer;
     if (!slice_equal(r->file->package, w->file->package)) {
@@ -156,19 +169,27 @@ bool pb_reads(const void *reader, const void *writer, struct buffer *why)
         return false;
     }
     struct comparison c = {.why = why};
-    PB_FOR_EACH (m, w->messages)
-        if (m->decl.file == w->file && !m->is_map_entry && !m->implied)
-            enqueue(&c, m);
-    for (size_t i = 0; i < c.queue.count; i++) {
-        const struct pb_message *m = c.queue.items[i],
-                                *same = pb_message_find(r, m->decl.full_name);
-        if (same == NULL || (m->decl.file == w->file && same->decl.file != r->file))
+    PB_FOR_EACH (m, w->messages) {
+        if (m->decl.file != w->file || m->is_map_entry || m->implied)
+            continue;
+        const struct pb_message *same = pb_message_find(r, m->decl.full_name);
+        if (same != NULL && same->decl.file == r->file)
+            enqueue(&c, (struct pair){same, m});
+        else
             refuse(&c, &m->decl,
                    "the reader's file lacks this message of the writer; both need it, even if no "
                    "field uses it");
-        else
-            compare_messages(&c, same, m);
     }
+    size_t taken = 0;
+    for (size_t i = 0; i < c.queue.count && taken <= SCHEMA_COMPARE_STEPS_MAX; i++) {
+        struct pair p = c.queue.items[i];
+        taken += 1 + p.reader->by_number.count + p.writer->by_number.count;
+        compare_messages(&c, p.reader, p.writer);
+    }
+    if (taken > SCHEMA_COMPARE_STEPS_MAX && c.obstacles++ == 0)
+        buffer_printf(why, "comparing the schemas takes more than %d steps\n",
+                      SCHEMA_COMPARE_STEPS_MAX);
+    *steps += SCHEMA_SMALL_STEPS * taken;
     vec_deinit(&c.queue);
     map_deinit(&c.queued);
     return c.obstacles == 0;

@@ -275,4 +275,4 @@ void pb_print_descriptor(const struct pb_file *file, struct buffer *out);
 /* With `ascii`, other characters are escaped too. */
 void pb_escape(struct buffer *out, struct slice bytes, bool ascii);
 void pb_camel_case(struct buffer *out, struct slice name, bool capital);
-bool pb_reads(const void *reader, const void *writer, struct buffer *why);
+bool pb_reads(const void *reader, const void *writer, size_t *steps, struct buffer *why);

@@ -65,7 +65,11 @@ def test_a_schema_has_one_id_in_all_subjects_and_spellings(r):
     guid = str(uuid.UUID(bytes=hashlib.md5(text.encode()).digest()))
     schema = {"guid": guid, "schemaType": "AVRO", "schema": text}
     version = {"subject": "same", "version": 1, "id": number, **schema}
-    assert r.get(f"/schemas/ids/{number}") == r.get(f"/schemas/guids/{guid}") == schema
+    assert r.get(f"/schemas/ids/{number}") == r.get(f"/schemas/guids/{guid}") \
+        == {"subject": "a/b ü", "version": 1, "deleted": False, **schema}
+    assert r.get(f"/schemas/ids/{number}?subject=same")["subject"] == "same"
+    assert r.ok("POST", "/subjects/copy/versions", r.get(f"/schemas/ids/{number}"))["id"] == number
+    r.ok("DELETE", "/subjects/copy")
     assert [r.get(f"/subjects/same/versions/{v}") for v in (1, -1, "latest")] == [version] * 3
     assert r.ok("POST", "/subjects/same", {"schema": spelled}) == version
     assert r.get("//schemas?subjectPrefix=sam") == [version]
@@ -76,14 +80,51 @@ def test_a_schema_has_one_id_in_all_subjects_and_spellings(r):
 
 
 def test_a_look_up_also_tries_the_normalized_form(r):
-    one, other = '{"type":"int","x":1,"b":2}', '{"type":"int","b":2,"x":1}'
-    number = r.register("normal", one)
-    assert r.ok("POST", "/subjects/normal", {"schema": other})["id"] == number
-    assert r.ok("POST", "/subjects/normal/versions?normalize=True",
-                {"schema": other})["id"] == number
-    sorted_number = r.register("normal", other)
+    one, other = ({"schema": text, "schemaType": "JSON"}
+                  for text in ('{"x":1,"b":2}', '{"b":2,"x":1}'))
+    number = r.ok("POST", "/subjects/normal/versions", one)["id"]
+    assert r.ok("POST", "/subjects/normal", other)["id"] == number
+    assert r.ok("POST", "/subjects/normal/versions?normalize=True", other)["id"] == number
+    sorted_number = r.ok("POST", "/subjects/normal/versions", other)["id"]
     assert r.ok("PUT", "/config/always", {"normalize": True}) == {"normalize": True}
-    assert r.register("always", one) == sorted_number != number
+    assert r.ok("POST", "/subjects/always/versions", one)["id"] == sorted_number != number
+
+
+def test_an_avro_schema_is_recognised_in_every_spelling(r):
+    city, cents = json.loads(avro("geo.City", name="string")), {"precision": 9, "scale": 2}
+
+    def trip(start="geo.City", digits=cents, aliases="ab", **more):
+        price = {"type": "bytes", "logicalType": "decimal", **digits}
+        return json.dumps({**json.loads(avro("Trip", start=start, end="geo.City", price=price)),
+                           "aliases": list(aliases), **more})
+    r.register("city", city)
+    named = {"references": to("geo.City", "city")}
+    first = r.ok("POST", "/subjects/trip/versions", {"schema": trip(), **named})
+    r.register("trip", trip(doc="newer"), **named)
+    for body in ({"schema": trip(city)}, {"schema": trip(aliases="ba"), **named},
+                 {"schema": trip(digits={"scale": 2, "precision": 9}), **named}):
+        assert r.ok("POST", "/subjects/trip", body) == first
+        assert r.ok("POST", "/subjects/trip/versions", body) == first
+    assert r.refusal("POST", "/subjects/trip", {"schema": trip({**city, "doc": "x"})}) == 40403
+    r.ok("DELETE", "/subjects/trip/versions/1")
+    assert r.refusal("POST", "/subjects/trip", {"schema": trip(city)}) == 40403
+    assert r.ok("POST", "/subjects/trip?deleted=true", {"schema": trip(city)})["version"] == 1
+    assert r.register("split", trip(city)) != r.register("split", trip(), **named) == first["id"]
+
+
+def test_of_two_versions_of_an_import_the_newer_one_counts_if_it_can(r):
+    def proto(subject, text, *imports):
+        lines = "".join(f'import "{name}";' for name, _ in imports)
+        return r.register(subject, f'syntax = "proto3"; {lines} {text}', "PROTOBUF", references=[
+            {"name": name, "subject": name, "version": version} for name, version in imports])
+    r.ok("PUT", "/config/base", {"compatibility": "NONE"})
+    for version, types in enumerate(("C", "CD", "D"), 1):
+        proto("base", "".join(f"message {name} {{}}" for name in types))
+        uses = f"{types[-1]} f = 1;" if version < 3 else ""
+        proto(f"user{version}", f"message U{version} {{ {uses} }}", ("base", version))
+    for other in 2, 3:
+        proto(f"both{other}", f"message M {{ U1 a = 1; U{other} b = 2; }}",
+              ("user1", 1), (f"user{other}", 1))
 
 
 def test_a_proto_file_is_found_by_its_descriptor_and_keeps_its_type(r):
@@ -182,6 +223,31 @@ def test_metadata_counts_and_is_inherited(r):
     assert r.refusal("GET", "/subjects/meta/metadata?key=owner&value=you") == 40403
 
 
+def test_a_version_in_the_body_is_kept_in_the_metadata(r):
+    def post(text, route="/versions", **more):
+        answer = r.ok("POST", "/subjects/stamp" + route, {"schema": text, **more})
+        return answer["version"], answer.get("metadata", {}).get("properties", {}).get(key)
+
+    def stamp(value):
+        return {"metadata": {"properties": {key: value}}}
+    key, one, two = "confluent:version", avro("Stamp"), avro("Stamp", a=("int", 0))
+    assert [post(one), post(one, version=-1), post(two)] == [(1, None), (1, None), (2, None)]
+    assert post(one, version=-1) == post(one, version=-1) == post(one, version=3) == (3, "3")
+    assert post(one) == post(one, "", **stamp("1")) == (1, None)
+    assert post(one, "", **stamp("3")) == (3, "3")
+    assert refuses(r, "stamp", two, "is 4", version=9) == 42201
+    assert post(avro("Stamp", b=("int", 0))) == (4, "4") and post(two, **stamp("0")) == (5, "5")
+    assert post(avro("Stamp", b=("int", 0)), metadata={}) == (4, "4")
+    assert r.get(f"/subjects/stamp/metadata?key={key}&value=3")["version"] == 3
+
+
+def test_a_body_is_read_as_editors_save_it(r):
+    for encoding in "utf-8-sig", "utf-16", "latin-1":
+        body = json.dumps({"schema": '{"type":"int","by":"Zoë"}'}, ensure_ascii=False)
+        answer = r.ok("POST", "/subjects/saved/versions", body.encode(encoding))
+        assert answer["version"] == 1 and "Zoë" in answer["schema"]
+
+
 def test_a_context_has_its_own_ids_and_settings(r):
     r.ok("PUT", "/contexts/.shop/config", {"compatibility": "NONE"})
     assert r.register(":.shop:s", avro("Shop")) == 1
@@ -209,8 +275,25 @@ def test_a_consumer_finds_the_context_by_its_subject(r):
     assert r.get(f"/schemas/ids/{near}/schema?subject=unknown") == avro("Near")
     assert r.refusal("GET", "/contexts/.other/schemas/ids/1?subject=part") == 40403
     assert r.refusal("DELETE", "/subjects/whole-value/versions/1") == 40401
+    whole = r.get("/subjects/:.far:whole-value/versions/1")
+    for path in "versions/latest", "versions/1":
+        assert r.get(f"/subjects/whole-value/{path}") == whole
+        assert r.get(f"/subjects/whole-value/{path}/schema") == whole["schema"]
+        assert r.refusal("GET", f"/subjects/:.:whole-value/{path}") == 40401
+        assert r.refusal("GET", f"/contexts/:.:/subjects/whole-value/{path}") == 40401
+    assert r.get("/subjects/part/versions/1/referencedby") == [2]
+    assert r.ok("POST", "/subjects/whole-value", whole) == whole
+    assert r.refusal("POST", "/contexts/:.:/subjects/whole-value", whole) == 40401
+    assert ":.far:part" not in r.get("/contexts/:.:/subjects")
     r.register("part", avro("Own"))
     assert r.get("/subjects/part/versions/1")["schema"] == avro("Own")
+    assert r.ok("POST", "/subjects/part", {"schema": avro("Part", a="int")})["id"] == 1
+
+
+def test_a_look_up_gives_no_id_that_readers_would_take_for_another_schema(r):
+    assert r.register(":.east:clash", avro("East")) == r.register(":.west:clash", avro("West"))
+    assert r.ok("POST", "/subjects/clash", {"schema": avro("East")})["subject"] == ":.east:clash"
+    assert r.refusal("POST", "/subjects/clash", {"schema": avro("West")}) == 40401
 
 
 def test_a_guid_has_an_id_in_each_context(r):

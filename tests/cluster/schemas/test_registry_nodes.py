@@ -1,5 +1,6 @@
 """The registry through failures, restores and crowds, and who may use it."""
 import contextlib
+import http.client
 import json
 import pathlib
 import resource
@@ -110,6 +111,38 @@ def test_two_thousand_clients_at_once_all_get_their_answer(make_cluster):
     assert sorted(n for n, _ in {(a["id"], a["schema"]) for _, a in answers[:1500]}) \
         == list(range(1, 51))
     cluster.stop(1)
+
+
+def events(order, level):
+    return {"schemaType": "JSON", "schema": json.dumps({"description": str(level), "oneOf": [
+        {"type": "object", "properties": {"kind": {"const": i}}, "required": ["kind"]}
+        for i in order]})}
+
+
+def test_comparisons_have_one_budget_and_hold_up_no_known_schema(make_cluster):
+    cluster = with_registry(make_cluster, 1)
+    r, path = Registry(cluster), "/compatibility/subjects/heavy/versions?verbose=true"
+    known = r.register("light", '"int"')
+    r.ok("PUT", "/config/heavy", {"compatibility": "NONE"})
+    for version in range(12):
+        r.ok("POST", "/subjects/heavy/versions", events(range(250), version))
+    r.ok("PUT", "/config/heavy", {"compatibility": "FULL_TRANSITIVE"})
+    body = events(reversed(range(250)), 0)
+    assert "the newer ones took too many steps" in r.ok("POST", path, body)["messages"][0]
+
+    def comparers():
+        tasks = pathlib.Path(f"/proc/{cluster.pid(1)}/task").glob("*/comm")
+        return sum(task.read_text().startswith("compatibility") for task in tasks)
+    with contextlib.ExitStack() as stack:
+        waiting = [http.client.HTTPConnection("127.0.0.1", r.port) for _ in range(8)]
+        for conn in waiting:
+            stack.enter_context(contextlib.closing(conn))
+            conn.request("POST", path, json.dumps(body), r.headers)
+        until(lambda: comparers() == 4)
+        assert r.register("light", '"int"') == known
+        assert r.ok("POST", "/subjects/light", {"schema": '"int"'})["id"] == known
+        assert not select.select([conn.sock for conn in waiting], [], [], 0)[0]
+        cluster.kill(1)
 
 
 def test_a_full_registry_has_room_again_after_a_hard_delete(make_cluster):

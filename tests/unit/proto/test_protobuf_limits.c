@@ -91,7 +91,7 @@ static void a_schema_of_the_largest_size_works(void **state)
     assert_non_null(s);
     for (enum schema_form form = SCHEMA_PRINTED; form <= SCHEMA_SERIALIZED; form++)
         schema_print(s, form, &out);
-    assert_true(schema_reads(s, s, &why));
+    assert_true(schema_reads(s, s, &(size_t){0}, &why));
     schema_free(s);
 }
 
