@@ -15,10 +15,18 @@ static void part_decode(struct decoding *d, struct shown *r, enum sr_part part)
 {
     bool key = part == SR_KEY;
     struct slice *bytes = key ? &r->key : &r->value;
-    struct sr_decoded got = sr_decode(d->decoder, part, *bytes, r->headers);
+    struct sr_decoded got = sr_decode(d->decoder, r->topic, part, *bytes, r->headers);
     if (got.json.size > 0) {
         *bytes = got.json;
         *(key ? &r->key_schema : &r->value_schema) = got.schema;
+        *(key ? &r->key_message : &r->value_message) = got.message;
+    }
+    if (got.may_be_foreign && got.json.size > 0 && !d->told_of_contexts) {
+        d->told_of_contexts = true;
+        say(STATUS_DONE,
+            "no subject " SLICE_FMT "-%s has the id " SLICE_FMT ", so it is taken from the default "
+            "context. If the producer uses another one, add --registry URL/contexts/.NAME",
+            SLICE_ARG(r->topic), key ? "key" : "value", SLICE_ARG(got.schema));
     }
     bool stops = sr_is_passing(got.status) || got.status == SR_NO_LOGIN;
     /* Keys are often numbers or UUIDs, which may look like an id. */

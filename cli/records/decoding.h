@@ -9,7 +9,8 @@ struct decoding {
     struct schemas registry;
     struct sr_decoder *decoder; /* NULL: it is off */
     int64_t left;               /* values that name a schema, but stay bytes */
-    int status;                 /* of a failure of the registry */
+    bool told_of_contexts;
+    int status; /* of a failure of the registry */
 };
 
 int decoding_start(struct decoding *d, struct cluster *c, const struct args *a) MUST_CHECK;

@@ -282,6 +282,10 @@ void format_write_json(const struct shown *r, struct buffer *out)
         json_key_text(out, "key_decoded_by", r->key_schema);
     if (r->value_schema.size > 0)
         json_key_text(out, "value_decoded_by", r->value_schema);
+    if (r->key_message.size > 0)
+        json_key_text(out, "key_message", r->key_message);
+    if (r->value_message.size > 0)
+        json_key_text(out, "value_message", r->value_message);
     json_key(out, "headers");
     json_open(out, '[');
     while (record_header_next(&headers, &name, &value) == 1) {

@@ -26,6 +26,7 @@ struct shown {
     struct slice key, value;
     struct slice headers;                  /* as in struct record */
     struct slice key_schema, value_schema; /* not empty: the part is JSON, decoded by this schema */
+    struct slice key_message, value_message; /* not empty: the name of its Protobuf message */
 };
 
 struct format_part {

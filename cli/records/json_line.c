@@ -167,6 +167,9 @@ const char *json_line_read(struct arena *arena, struct slice text, struct json_l
         return why;
     if (cut != NULL && cut->kind == JSON_TRUE)
         return "the console has cut it short. Download the records instead";
+    const struct json *messages[] = {json_get(map, "key_message"), json_get(map, "value_message")};
+    out->key_message = messages[0] != NULL ? messages[0]->text : SLICE_NULL;
+    out->value_message = messages[1] != NULL ? messages[1]->text : SLICE_NULL;
     out->has_key = found[KEY] != NULL;
     why = part_read(arena, found[KEY], rules.key_is_json, exported, json_get(map, "key_decoded_by"),
                     &out->key);

@@ -4,10 +4,11 @@
 #include "proto/base/json.h"
 
 struct json_line {
-    struct slice topic;      /* null: the line does not say where it is to go */
-    int32_t partition;       /* -1: the same */
-    struct slice key, value; /* in the arena, or in the line */
-    bool has_key;            /* the line has that member; it may be null */
+    struct slice topic;                      /* null: the line does not say where it is to go */
+    int32_t partition;                       /* -1: the same */
+    struct slice key, value;                 /* in the arena, or in the line */
+    struct slice key_message, value_message; /* of Protobuf, in an exported line; or null */
+    bool has_key;                            /* the line has that member; it may be null */
     int64_t timestamp;
     int32_t headers_count;
 };

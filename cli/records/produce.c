@@ -104,7 +104,8 @@ static int add(struct input *in, const struct json_line *r, struct slice headers
 {
     struct slice parts[SR_PARTS] = {r->has_key ? r->key : in->fixed_key, r->value};
     for (enum sr_part part = SR_KEY; part < SR_PARTS; part++)
-        if (!sr_encode(&in->encoders[part], &parts[part]))
+        if (!sr_encode(&in->encoders[part], part == SR_KEY ? r->key_message : r->value_message,
+                       &parts[part]))
             return misfit_say(in, part);
     int status = producer_add(
         &in->producer, in->partition >= 0 ? (int32_t)in->partition : r->partition, r->timestamp,

@@ -121,7 +121,7 @@ static int get(struct job *j)
     const char *id = arg(j->args, "id");
     struct buffer b = {0};
     struct sr_version v;
-    if (id != NULL ? !sr_schema_get(j->s, slice_from_text(id), &v)
+    if (id != NULL ? !sr_schema_get(j->s, slice_from_text(id), SLICE_NULL, &v)
                    : !sr_version_get(j->s, j->subject, j->version, false, &v))
         return schemas_say(j->s, "cannot get %s", id != NULL ? id : j->word);
     if (j->json)

@@ -144,7 +144,7 @@ bool subject_encode(struct call *c, enum sr_part part, struct slice *bytes)
     struct sr_session s = session_of(c);
     if (!sr_encoder_open(&e, &s, subject, version))
         refusal_take(c, &s);
-    else if (!sr_encode(&e, bytes))
+    else if (!sr_encode(&e, SLICE_NULL, bytes))
         call_fail(c, ERR_INVALID_RECORD, "The %s does not fit its schema: " SLICE_FMT, what,
                   SLICE_ARG(buffer_slice(&e.why)));
     *bytes = call_charge(c, TEXT_COPIES * bytes->size) ? arena_copy(&c->arena, *bytes) : SLICE_NULL;

@@ -21,14 +21,15 @@ struct miss {
 };
 
 struct part {
-    struct buffer name, json, problem;
-    struct map misses; /* by name */
+    struct buffer key; /* the id or the GUID, and behind it the subject */
+    struct buffer json, message, problem;
+    struct map misses; /* by key */
     int64_t forget_ms;
 };
 
 struct sr_decoder {
     struct sr_client client;
-    struct map known; /* schemas by name */
+    struct map known; /* schemas by key */
     size_t known_bytes;
     struct part parts[SR_PARTS];
 };
@@ -62,31 +63,45 @@ void sr_decoder_free(struct sr_decoder *d)
     known_forget(d);
     FOR_EACH (p, d->parts, SR_PARTS) {
         misses_forget(p);
-        buffer_deinit(&p->name);
+        buffer_deinit(&p->key);
         buffer_deinit(&p->json);
+        buffer_deinit(&p->message);
         buffer_deinit(&p->problem);
     }
     free(d);
 }
 
-/* Adds a schema or a miss. */
-static struct schema *look_up(struct sr_decoder *d, struct part *p, struct slice name)
+static bool may_be_foreign(struct sr_session *s, const struct sr_version *v, struct slice subject)
 {
+    if (v->id < 0 || v->subject.size == 0 || sr_context_of(v->subject).size > 0 ||
+        slice_equal(v->subject, subject))
+        return false;
+    const struct json *contexts = sr_get(s, JSON_LIST, "/contexts");
+    return contexts != NULL && json_count(contexts) > 1;
+}
+
+/* Adds a schema or a miss. */
+static struct schema *look_up(struct sr_decoder *d, struct part *p, struct sr_decoded *out)
+{
+    struct slice name = out->schema;
     struct arena arena;
     struct sr_session s = {.client = d->client, .arena = &arena};
     struct sr_version v;
+    struct slice key = buffer_slice(&p->key);
+    struct slice subject = slice_of(key.data + name.size + 1, key.size - name.size - 1);
     arena_init(&arena, 0);
-    struct schema *schema = sr_schema_get(&s, name, &v) ? sr_parse(&s, &v) : NULL;
+    struct schema *schema = sr_schema_get(&s, name, subject, &v) ? sr_parse(&s, &v) : NULL;
     if (schema != NULL) {
+        out->may_be_foreign = may_be_foreign(&s, &v, subject);
         if (d->known_bytes > KNOWN_BYTES_MAX)
             known_forget(d);
         d->known_bytes += schema_memory_bytes(schema);
-        map_put(&d->known, name, schema);
+        map_put(&d->known, key, schema);
     } else {
         struct miss *miss = mem_zalloc(sizeof(*miss) + s.why.size + 1);
         miss->status = s.status;
         memcpy(miss->why, s.why.data, s.why.size);
-        map_put(&p->misses, name, miss);
+        map_put(&p->misses, key, miss);
         p->forget_ms = clock_monotonic_ms() + MISSES_MS;
     }
     arena_deinit(&arena);
@@ -97,7 +112,8 @@ static struct schema *look_up(struct sr_decoder *d, struct part *p, struct slice
 static const struct schema *schema_find(struct sr_decoder *d, struct part *p,
                                         const struct envelope *named, struct sr_decoded *out)
 {
-    const struct schema *schema = map_find(&d->known, out->schema);
+    struct slice key = buffer_slice(&p->key);
+    const struct schema *schema = map_find(&d->known, key);
     if (schema != NULL)
         return schema;
     if (d->client.lacks != NULL && d->client.lacks(d->client.arg, named)) {
@@ -107,17 +123,20 @@ static const struct schema *schema_find(struct sr_decoder *d, struct part *p,
     }
     if (clock_monotonic_ms() >= p->forget_ms)
         misses_forget(p);
-    if (map_find(&p->misses, out->schema) == NULL && p->misses.count < MISSES_MAX &&
-        (schema = look_up(d, p, out->schema)) != NULL)
+    if (map_find(&p->misses, key) == NULL && p->misses.count < MISSES_MAX &&
+        (schema = look_up(d, p, out)) != NULL)
         return schema;
-    const struct miss *miss = map_find(&p->misses, out->schema);
+    const struct miss *miss = map_find(&p->misses, key);
     out->status = miss != NULL ? miss->status : SR_NOT_FOUND;
     out->problem = slice_from_text(
         miss != NULL ? miss->why : "It was not looked up, because many other ids were not found.");
     return NULL;
 }
 
-static struct slice name_write(const struct envelope *e, struct buffer *out)
+/* Each context counts its own ids, and the registry finds the context by the subject. Returns the
+ * id or the GUID. */
+static struct slice key_write(const struct envelope *e, struct slice topic, enum sr_part part,
+                              struct buffer *out)
 {
     buffer_clear(out);
     if (!e->has_guid)
@@ -127,11 +146,25 @@ static struct slice name_write(const struct envelope *e, struct buffer *out)
         char text[] = {HEX[e->guid.bytes[i] >> 4], HEX[e->guid.bytes[i] & 15], '-'};
         buffer_append(out, text, i == 3 || i == 5 || i == 7 || i == 9 ? 3 : 2);
     }
-    return buffer_slice(out);
+    size_t size = out->size;
+    buffer_append(out, " ", 1);
+    buffer_append_slice(out, topic);
+    buffer_append_slice(out, part == SR_KEY ? SLICE("-key") : SLICE("-value"));
+    return slice_of(out->data, size);
 }
 
-struct sr_decoded sr_decode(struct sr_decoder *d, enum sr_part part, struct slice bytes,
-                            struct slice headers)
+/* Null for the first one, which an encoder takes by itself. */
+static struct slice message_of(const struct schema *schema, struct schema_record record)
+{
+    if (schema_type_of(schema) != SCHEMA_PROTOBUF)
+        return SLICE_NULL;
+    struct slice first = schema_record_name(schema, (struct schema_record){.body = SLICE("\0")});
+    struct slice own = schema_record_name(schema, record);
+    return slice_equal(own, first) ? SLICE_NULL : own;
+}
+
+struct sr_decoded sr_decode(struct sr_decoder *d, struct slice topic, enum sr_part part,
+                            struct slice bytes, struct slice headers)
 {
     struct part *p = &d->parts[part];
     struct sr_decoded out = {.status = SR_OK};
@@ -142,7 +175,7 @@ struct sr_decoded sr_decode(struct sr_decoder *d, enum sr_part part, struct slic
             header = value;
     if (slice_is_null(bytes) || !envelope_read(header, bytes, &e) || (!e.has_guid && e.id <= 0))
         return out;
-    out.schema = name_write(&e, &p->name);
+    out.schema = key_write(&e, topic, part, &p->key);
     const struct schema *schema = schema_find(d, p, &e, &out);
     if (schema == NULL)
         return out;
@@ -156,6 +189,9 @@ struct sr_decoded sr_decode(struct sr_decoder *d, enum sr_part part, struct slic
         FOR_EACH (c, p->json.data, p->json.size)
             *c = *c == '\n' || *c == '\r' ? ' ' : *c;
     out.json = buffer_slice(&p->json);
+    buffer_clear(&p->message); /* the other part may evict the schema */
+    buffer_append_slice(&p->message, message_of(schema, e.record));
+    out.message = buffer_slice(&p->message);
     return out;
 }
 
@@ -186,14 +222,16 @@ void sr_encoder_close(struct sr_encoder *e)
     e->schema = NULL;
 }
 
-bool sr_encode(struct sr_encoder *e, struct slice *bytes)
+bool sr_encode(struct sr_encoder *e, struct slice message, struct slice *bytes)
 {
     if (e->schema == NULL || slice_is_null(*bytes))
         return true;
     buffer_clear(&e->out);
     buffer_clear(&e->why);
     envelope_begin(&e->out, e->id);
-    if (!schema_encode(e->schema, e->message.size > 0 ? e->message : SLICE_NULL, *bytes, &e->out,
+    if (e->message.size > 0 || schema_type_of(e->schema) != SCHEMA_PROTOBUF)
+        message = e->message;
+    if (!schema_encode(e->schema, message.size > 0 ? message : SLICE_NULL, *bytes, &e->out,
                        &e->why))
         return false;
     *bytes = buffer_slice(&e->out);

@@ -2,7 +2,7 @@
 #include "broker/features/schema_client/subjects.h"
 
 #include "proto/base/map.h"
-#include "proto/base/vec.h"
+#include "proto/formats/imports.h"
 
 #define IMPORTS_DEPTH_MAX 100
 #define IMPORTS_BYTES_MAX (16 << 20)
@@ -129,16 +129,22 @@ bool sr_version_get(struct sr_session *s, struct slice subject, int32_t version,
                                                       version, deleted ? "?deleted=true" : "");
     if (!version_at(s, path, out))
         return false;
-    out->subject = subject;
+    /* The registry may have found the subject in a context, in which its references are, too. */
+    if (sr_context_of(subject).size > 0 || sr_context_of(out->subject).size == 0)
+        out->subject = subject;
     return (out->id >= 0 && out->version >= 0) ||
            sr_fail(s, SR_UNUSABLE, "The answer to %s lacks the id or the version.", path);
 }
 
-bool sr_schema_get(struct sr_session *s, struct slice id, struct sr_version *out)
+bool sr_schema_get(struct sr_session *s, struct slice id, struct slice subject,
+                   struct sr_version *out)
 {
     int64_t number;
     bool is_number = slice_to_number(id, 0, INT32_MAX, &number);
     const char *path = sr_path(s, is_number ? "/schemas/ids/" : "/schemas/guids/", id, "%s", "");
+    if (subject.size > 0)
+        path = sr_path(s, (const char *)arena_printf(s->arena, "%s?subject=", path).data, subject,
+                       "%s", "");
     if (!version_at(s, path, out))
         return false;
     out->id = is_number ? (int32_t)number : out->id;
@@ -232,50 +238,47 @@ int32_t *sr_versions(struct sr_session *s, struct slice subject, bool deleted, s
 
 /* --- Parsing --- */
 
-struct imports {
-    VEC(struct schema_import) list;
-    struct map names; /* also of those that wait for their own references */
+struct fetched {
+    struct imports imports;
     size_t bytes;
 };
 
 static bool imports_add(struct sr_session *s, const struct sr_version *v, int depth,
-                        struct imports *all)
+                        struct fetched *all)
 {
     FOR_EACH (r, v->references, v->references_count) {
         struct sr_version other;
-        if (map_put(&all->names, r->name, all) != NULL)
+        /* ":.:" stays, because the registry's URL may name another context. */
+        struct slice subject =
+            sr_context_of(r->subject).size > 0 ? r->subject : sr_referred(s->arena, v->subject, r);
+        if (!imports_want(&all->imports, r->name, sr_referred(s->arena, v->subject, r), r->version))
             continue;
-        if (depth == IMPORTS_DEPTH_MAX || all->names.count > SCHEMA_IMPORTS_MAX ||
+        if (depth == IMPORTS_DEPTH_MAX || all->imports.wanted_count > SCHEMA_IMPORTS_MAX ||
             all->bytes > IMPORTS_BYTES_MAX)
             return sr_fail(s, SR_UNUSABLE, "Its references exceed %d schemas, %d levels or %d MiB.",
                            SCHEMA_IMPORTS_MAX, IMPORTS_DEPTH_MAX, IMPORTS_BYTES_MAX >> 20);
-        if (!sr_version_get(s, sr_referred(s->arena, v->subject, r), r->version, true, &other))
+        if (!sr_version_get(s, subject, r->version, true, &other))
             return sr_fail(s, s->status, "It refers to the subject " SLICE_FMT ". " SLICE_FMT,
                            SLICE_ARG(r->subject), SLICE_ARG(s->why));
         all->bytes += other.text.size;
         if (!imports_add(s, &other, depth + 1, all))
             return false;
-        vec_push(&all->list, ((struct schema_import){r->name, other.text}));
+        vec_push(&all->imports.list, ((struct schema_import){r->name, other.text}));
     }
     return true;
 }
 
 struct schema *sr_parse(struct sr_session *s, const struct sr_version *v)
 {
-    struct schema_source source = {.text = v->text, .is_stored = true};
     struct schema *parsed = NULL;
-    struct imports imports = {0};
+    struct fetched all = {0};
     struct buffer why = {0};
-    if (!schema_type_read(v->type, &source.type)) {
+    if (!schema_type_read(v->type, &all.imports.type))
         sr_fail(s, SR_UNUSABLE, "The type " SLICE_FMT " is not known.", SLICE_ARG(v->type));
-    } else if (imports_add(s, v, 0, &imports)) {
-        source.imports = imports.list.items;
-        source.imports_count = imports.list.count;
-        if ((parsed = schema_parse(&source, &why)) == NULL)
-            sr_fail(s, SR_UNUSABLE, SLICE_FMT, SLICE_ARG(buffer_slice(&why)));
-    }
+    else if (imports_add(s, v, 0, &all) &&
+             (parsed = imports_parse(&all.imports, v->text, true, &why)) == NULL)
+        sr_fail(s, SR_UNUSABLE, SLICE_FMT, SLICE_ARG(buffer_slice(&why)));
     buffer_deinit(&why);
-    vec_deinit(&imports.list);
-    map_deinit(&imports.names);
+    imports_deinit(&all.imports);
     return parsed;
 }

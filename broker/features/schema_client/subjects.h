@@ -40,8 +40,9 @@ struct slice *sr_subjects(struct sr_session *s, bool deleted, size_t *count);
 int32_t *sr_versions(struct sr_session *s, struct slice subject, bool deleted, size_t *count);
 bool sr_version_get(struct sr_session *s, struct slice subject, int32_t version, bool deleted,
                     struct sr_version *out) MUST_CHECK;
-/* `id` is a number or a GUID. */
-bool sr_schema_get(struct sr_session *s, struct slice id, struct sr_version *out) MUST_CHECK;
+/* `id` is a number or a GUID. By the subject, which may be null, the registry finds the context. */
+bool sr_schema_get(struct sr_session *s, struct slice id, struct slice subject,
+                   struct sr_version *out) MUST_CHECK;
 
 /* Gets all references, too. The caller frees the result. */
 struct schema *sr_parse(struct sr_session *s, const struct sr_version *v) MUST_CHECK;

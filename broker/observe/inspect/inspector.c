@@ -80,7 +80,9 @@ static void round_run(struct request *req)
     struct search_records_response *out = req->out;
     double bytes = 0;
     job->schemas.deadline_ms = clock_monotonic_ms() + LOOK_UP_MS;
-    search_run(req->parts->replicas, schema_view_client(&job->schemas), req->in,
+    const struct search_records_request *in = req->in;
+    search_run(req->parts->replicas, schema_view_client(&job->schemas),
+               schema_view_topic(&job->schemas, in->topic_id, &req->arena), in,
                quota_limit_most(quota), &req->arena, out);
     FOR_EACH (hit, out->hits, out->hits_count)
         bytes += (double)selection_hit_bytes(hit);

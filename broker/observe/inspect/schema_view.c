@@ -3,6 +3,7 @@
 
 #include "broker/features/registry/registry.h"
 #include "broker/features/schema_client/external.h"
+#include "broker/features/validation/settings.h"
 #include "proto/base/clock.h"
 
 enum schema_home schema_home_of(const struct services *services)
@@ -38,8 +39,27 @@ static bool lacks(void *arg, const struct envelope *named)
     const struct schema_view *v = arg;
     struct image *img = quorum_image(v->services->quorum);
     bool missing = img == NULL || registry_find(img, named) == NULL;
+    for (const struct image_schema *in = NULL;
+         img != NULL && missing && !named->has_guid && (in = schemas_contexts(img, in)) != NULL;)
+        missing = schemas_find(img, in->context, named->id) == NULL;
     image_unref(img);
     return missing;
+}
+
+struct slice schema_view_topic(const struct schema_view *view, struct uuid topic_id,
+                               struct arena *arena)
+{
+    struct image *img = quorum_image(view->services->quorum);
+    const struct image_topic *topic = img != NULL ? image_find_topic_by_id(img, topic_id) : NULL;
+    struct slice name = topic != NULL ? arena_copy(arena, topic->name) : SLICE("");
+    struct slice context = topic != NULL && schema_home_of(view->services) != SCHEMAS_EXTERNAL
+                               ? validation_settings_of(topic, PART_VALUE).context
+                               : SLICE("");
+    if (context.size > 0)
+        name =
+            arena_printf(arena, ":." SLICE_FMT ":" SLICE_FMT, SLICE_ARG(context), SLICE_ARG(name));
+    image_unref(img);
+    return name;
 }
 
 struct sr_client schema_view_client(struct schema_view *view)

@@ -14,5 +14,8 @@ struct schema_view {
 };
 
 enum schema_home schema_home_of(const struct services *services);
+/* The topic's name for sr_decode(). It has the context that the topic's settings name. */
+struct slice schema_view_topic(const struct schema_view *view, struct uuid topic_id,
+                               struct arena *arena);
 /* It borrows the view, and only reads. */
 struct sr_client schema_view_client(struct schema_view *view);

@@ -49,6 +49,7 @@ struct search {
     int64_t deadline_ms;
     struct filter *filter;
     struct sr_decoder *decoder; /* NULL: records stay bytes */
+    struct slice topic;
     struct selection selection;
     struct buffer piece, body;
     VEC(struct aborted) aborted;
@@ -163,7 +164,7 @@ static struct sr_decoded decode(const struct search *s, const struct record *r, 
         return (struct sr_decoded){0};
     if (clock_monotonic_ms() > s->deadline_ms + OVERTIME_MS)
         return (struct sr_decoded){.problem = SLICE("Its batch takes too long to decode.")};
-    return sr_decode(s->decoder, part, part == SR_KEY ? r->key : r->value, r->headers);
+    return sr_decode(s->decoder, s->topic, part, part == SR_KEY ? r->key : r->value, r->headers);
 }
 
 /* Decodes only what the filter looks at. */
@@ -350,7 +351,7 @@ static void answer_fill(struct search *s, struct source *sources, struct arena *
     }
 }
 
-void search_run(struct replicas *replicas, struct sr_client registry,
+void search_run(struct replicas *replicas, struct sr_client registry, struct slice topic,
                 const struct search_records_request *in, int64_t bytes_max, struct arena *arena,
                 struct search_records_response *out)
 {
@@ -358,6 +359,7 @@ void search_run(struct replicas *replicas, struct sr_client registry,
     struct search s = {
         .in = in,
         .out = out,
+        .topic = topic,
         .upto = in->uncommitted ? READ_TO_HIGH_WATERMARK : READ_TO_LAST_STABLE,
         .deadline_ms = clock_monotonic_ms() + ROUND_MS,
         .filter = filter_new(arena, in, &why),

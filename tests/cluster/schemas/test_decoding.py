@@ -7,6 +7,7 @@ import socket
 import ssl
 import struct
 import urllib.request
+import uuid
 
 import pytest
 from confluent_kafka.schema_registry import (Schema, SchemaReference, SchemaRegistryClient,
@@ -134,6 +135,49 @@ def test_records_travel_between_confluents_serializers_and_ours(nodes, kind, pla
             for m in ours] == [(value, [["trace", "1"]])] * 3
 
 
+def test_each_reader_finds_the_context_of_a_record_and_of_its_references(nodes):
+    r, at = Registry(nodes, 1), ("-b", nodes.bootstrap())
+    text, to = avro("Whole", part="Part"), [{"name": "Part", "subject": "part", "version": 1}]
+    for prefix, topic in ("", "home"), (":.a:", "abroad"), (":.b:", "beyond"):
+        r.register(f"{prefix}part", avro("Part", **{topic: "string"}))
+        r.register(f"{prefix}{topic}-value", text, references=to)
+        r.register(f"{prefix}{topic}-key", avro("Key", **{f"{topic}_key": "int"}))
+        guid = uuid.UUID(r.get(f"/subjects/{prefix}{topic}-value/versions/1")["guid"])
+        write(nodes, topic, (None, b"\2x", ("__value_schema_id", b"\1" + guid.bytes)))
+        key, value = {f"{topic}_key": 1}, {"part": {topic: "x"}}
+        run("produce", topic, "--json", "--schema", f"{topic}-value", "--key-schema",
+            f"{topic}-key", *at, stdin=json.dumps({"key": key, "value": value}))
+        assert [exact(m["value_decoded"]["json"]) for m in search(Api(nodes), topic)["items"]] \
+            == [value] * 2
+    shown = [json.loads(line) for line in run(
+        "consume", "home", "abroad", "beyond", "-e", "--decode", "--json", *at).splitlines()]
+    assert len(shown) == 6
+    for m in shown:
+        assert m["value"] == {"part": {m["topic"]: "x"}}
+        assert m["key"] == ({m["topic"] + "_key": 1} if m["offset"] else None)
+
+    write(nodes, "named", (None, note(1, "x")), (None, note(999999, "x")))  # as by a record's name
+    run("produce", "named", "--schema", "home-value", *at, stdin='{"part":{"home":"x"}}')
+    assert "URL/contexts/.NAME" in run("consume", "named", "-e", "--decode", *at, status=1)
+    run("config", "set", "topic", "named", "confluent.schema.validation.context.name=.b", *at)
+    assert search(Api(nodes), "named")["items"][0]["value_decoded"]["json"] == '{"beyond":"x"}'
+
+
+@pytest.mark.parametrize("kind, text, bodies", [
+    ("AVRO", f"[{avro('Paid', id='int')},{avro('Refunded', id='int')}]", ["000e", "020e"]),
+    ("PROTOBUF", 'syntax = "proto3"; message Paid { int32 id = 1; } '
+     "message Refunded { int32 id = 1; } message Sent { int32 parcel = 1; }",
+     ["000807", "02020807", "02040807"])], ids=["avro", "protobuf"])
+def test_an_export_keeps_the_kind_of_each_event(nodes, kind, text, bodies):
+    topic, at = f"events-{kind}", ("--json", "-b", nodes.bootstrap())
+    head = note(Registry(nodes, 1).register(f"{topic}-value", text, kind), "")[:5]
+    values = [head + bytes.fromhex(body) for body in bodies]
+    write(nodes, topic, *((None, value) for value in values))
+    run("produce", topic, "--schema", f"{topic}-value", *at,
+        stdin=run("consume", topic, "-e", "--decode", *at))
+    assert [plain(m["value"]) for m in search(Api(nodes), topic)["items"]] == values * 2
+
+
 def test_what_cannot_be_decoded_stays_and_is_reported(nodes):
     known = Registry(nodes, 1).register("mixed-value", NOTE)
     values = [note(known, "a"), b"text", None, note(999999, "b"), note(known, "c") + b"more"]
@@ -215,7 +259,8 @@ def test_keys_that_look_like_ids_do_not_flood_the_registry(nodes):
     with other_registry({"/schemas/ids/7": {"schema": NOTE}}) as (url, asked):
         assert run("consume", "longs", "-e", "--decode", "-b", nodes.bootstrap(), "--registry", url,
                    "-X", "bearer.auth.token=t") == '{"text":"a"}\n' * 999
-    assert len(asked) < 100 and asked.count(("/schemas/ids/7", "Bearer t")) == 1
+    assert len(asked) < 100 and asked.count(
+        ("/schemas/ids/7?subject=longs-value", "Bearer t")) == 1
 
 
 def test_the_commands_of_the_manual_work(nodes, tmp_path, monkeypatch):
@@ -291,7 +336,7 @@ def test_another_registry_is_asked_with_a_login_and_certificates(make_cluster, t
         admin.do("POST", "topics/open/messages", {"value": coded(note(8, "b"))})
         assert decoded(alice) == decoded(admin) == ['{"text":"a"}', None]
         sees_only_open(alice)
-        assert [path for path, _ in asked].count("/schemas/ids/7") == 1
+        assert [path for path, _ in asked].count("/schemas/ids/7?subject=open-value") == 1
 
         assert "truststore.location" in run("schema", "list", "--registry", url, status=3)
         pairs = (f"-X{key}={value}" for key, value in settings.items())
