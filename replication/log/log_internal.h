@@ -1,15 +1,12 @@
 /*
  * The fields of struct log, for the files of this folder and those in replication/ that work with
- * its segments.
+ * its files. partition/ and tier/ have log_parts.h instead.
  */
 #pragma once
 
 #include "proto/base/thread.h"
 #include "proto/base/vec.h"
-#include "replication/log/epochs.h"
-#include "replication/log/log.h"
-#include "replication/log/producers.h"
-#include "replication/log/segments/segment.h"
+#include "replication/log/log_parts.h"
 
 #define LOG_MARKS 64 /* the newest batches, whose positions are known without reading */
 
@@ -24,12 +21,6 @@ struct log_mark {
 struct log_deleted {
     struct segment *segment; /* with a reference */
     int64_t remove_at_ms;
-};
-
-/* A gap in the leader's batches that this follower has refused (log_doubt.h). */
-struct log_gap {
-    int64_t end_offset;
-    int64_t refused_ms;
 };
 
 struct log {
@@ -77,15 +68,15 @@ struct log {
     bool has_loss;           /* LOG_LOSS_FILE exists */
     bool suspicion, doubted; /* see log_doubt.h */
     int64_t doubted_offset;  /* -1: none */
-    struct log_gap gap;
-    int64_t epochs_doubted; /* recovery: the first segment that contradicts the epochs */
-    int64_t epochs_from;    /* recovery: the epochs from this offset on are rebuilt */
-    bool was_clean;         /* recovery: the last stop was clean */
-    bool has_indexes;       /* recovery: the folder had any file named *index */
-    bool has_checkpoints;   /* recovery: the same for LOG_START_FILE or LOG_TRUNCATION_FILE */
-    bool has_epochs;        /* recovery: the same for LOG_EPOCHS_FILE */
-    bool reindexed;         /* recovery: indexes were damaged or missing */
-    int64_t txns_from;      /* recovery: transaction indexes from this offset on are rebuilt */
+    int64_t refused_gap_end; /* of the last gap in the leader's batches that was refused */
+    int64_t epochs_doubted;  /* recovery: the first segment that contradicts the epochs */
+    int64_t epochs_from;     /* recovery: the epochs from this offset on are rebuilt */
+    bool was_clean;          /* recovery: the last stop was clean */
+    bool has_indexes;        /* recovery: the folder had any file named *index */
+    bool has_checkpoints;    /* recovery: the same for LOG_START_FILE or LOG_TRUNCATION_FILE */
+    bool has_epochs;         /* recovery: the same for LOG_EPOCHS_FILE */
+    bool reindexed;          /* recovery: indexes were damaged or missing */
+    int64_t txns_from;       /* recovery: transaction indexes from this offset on are rebuilt */
     /* How often it was truncated; a flush that began before the last truncation does not count. */
     int64_t truncations;
     bool failed;      /* everything is refused */
@@ -111,15 +102,6 @@ bool log_parse_name(const char *name, const char *suffix, int64_t *offset);
 /* Makes the path of a file in the log's folder. */
 void log_path(const struct log *log, const char *name, char path[FS_PATH_MAX]);
 void log_snapshot_path(const struct log *log, int64_t offset, char path[FS_PATH_MAX]);
-
-/* Handles a failed write, truncation or sync. It logs the error. The log has failed from now on,
- * unless the error may pass (fs_error_passes()). Returns ERR_KAFKA_STORAGE_ERROR. */
-enum error_code log_disk_error(struct log *log, const char *what, int err);
-/* Handles an error in the middle of a change, which is now half done in memory and on disk. The log
- * has failed, because only opening it again shows what is left. Returns ERR_KAFKA_STORAGE_ERROR. */
-enum error_code log_half_done(struct log *log, const char *what, int err);
-/* Handles a failed read. Only this request fails. */
-enum error_code log_read_error(struct log *log, const char *what, int err);
 
 /* Updates the producer state from a batch. An abort marker is added to the transaction index of
  * `seg`; NULL means that it is there already. `batch` is the whole batch, and is needed only for
@@ -158,26 +140,9 @@ int log_sync_segment(struct segment *seg) MUST_CHECK;
  * log_sync_folder(). 0 or -errno; after an error nothing has changed. */
 int log_succeed(struct log *next, const struct log *log, const char *dir) MUST_CHECK;
 
-/* The place of a batch. */
-struct log_found {
-    struct segment *segment;
-    int64_t position;
-    struct batch_header header;
-};
-
-/* Calls `each` for the batches with last offset >= from. Returns 0, the first non-zero result of
- * `each`, or -errno. */
-int log_each_header(struct log *log, int64_t from,
-                    int (*each)(void *arg, const struct log_found *found), void *arg) MUST_CHECK;
 /* Reads a whole batch into `bytes`, which is cleared first, and checks its checksum. 0, -EBADMSG,
  * or another -errno. */
 int log_load_batch(struct log *log, const struct log_found *found, struct buffer *bytes) MUST_CHECK;
-/* The largest timestamp of the batch's records with offset >= from; -1: there is none. */
-int64_t log_newest_in_batch(struct slice batch, const struct batch_header *h, int64_t from);
-/* Finds the batch's first record with offset >= from and at least this timestamp. Returns 1, 0 or
- * -errno. */
-int log_find_in_batch(struct slice batch, const struct batch_header *h, int64_t timestamp,
-                      int64_t from, int64_t *offset, int64_t *record_time) MUST_CHECK;
 /* Creates LOG_GAPS_FILE, which the next flush makes durable. 0 or -errno. */
 int log_note_gaps(struct log *log) MUST_CHECK;
 /* The same for LOG_MIXED_EPOCHS_FILE, if the log needs it. Call it before the epochs are

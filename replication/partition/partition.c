@@ -6,7 +6,7 @@
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 #include "proto/records.h"
-#include "replication/log/log_internal.h"
+#include "replication/log/log_parts.h"
 #include "replication/log/recovery/log_doubt.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_purges.h"
@@ -99,8 +99,11 @@ static enum error_code become_follower(struct partition *p, int64_t now_ms,
              p->topic, p->index, p->state.leader, p->state.leader_epoch,
              (long long)log_end_offset(p->log));
     if (MUTANT(MUTANT_TRUNCATE_TO_WATERMARK) && p->state.leader >= 0)
-        return log_truncate(p->log, p->high_watermark, now_ms);
-    return mirror_cut(p, fx);
+        return partition_cut(p, &(struct cut){CUT_DIVERGED, p->high_watermark, .wall_ms = now_ms},
+                             fx);
+    enum error_code err = mirror_cut(p, fx);
+    compare_begin(p);
+    return err;
 }
 
 static bool is_newer(const struct partition *p, const struct partition_state *state)
@@ -436,6 +439,7 @@ enum error_code partition_read_within(struct partition *p, int64_t offset,
     if (diverges(p, last_fetched_epoch, offset, &out->diverging_epoch,
                  &out->diverging_end_offset)) {
         out->diverging = true;
+        out->log.purges = purges_of_refusal(p);
         return ERR_NONE;
     }
     /* For a mirror, an epoch before all that are known here ends where the first of them begins. */
@@ -622,14 +626,9 @@ struct partition_marks partition_marks(const struct partition *p)
 
 /* --- Facts --- */
 
-/* The high watermark may be below the start, if it is in a gap between two segments. */
 bool partition_invariant(const struct partition *p)
 {
-    const struct log *log = p->log;
-    int64_t end = log_active(log)->end_offset;
-    return (p->high_watermark <= end && log->start_offset <= end &&
-            log->flushed_end_offset <= end) ||
-           log->failed;
+    return log_invariant(p->log, p->high_watermark);
 }
 
 bool partition_is_under_min_isr(const struct partition *p)

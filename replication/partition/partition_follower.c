@@ -1,11 +1,8 @@
 /* What a follower does with its leader's answers: it appends, truncates, or starts over. */
 #include "replication/partition/partition.h"
 
-#include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 #include "proto/records.h"
-#include "replication/log/log_internal.h"
-#include "replication/log/recovery/log_aside.h"
 #include "replication/log/recovery/log_doubt.h"
 #include "replication/partition/fetcher.h"
 #include "replication/partition/partition_internal.h"
@@ -21,7 +18,11 @@ bool partition_fetch_position(const struct partition *p, int64_t *fetch_offset,
     if (p->role != PARTITION_FOLLOWER || p->state.leader < 0)
         return false;
     /* The leader takes a fetch from an offset as proof that everything below it is on disk here. */
-    return partition_durable_end_offset(p) >= *fetch_offset || MUTANT(MUTANT_FETCH_BEFORE_FLUSH);
+    if (partition_durable_end_offset(p) < *fetch_offset && !MUTANT(MUTANT_FETCH_BEFORE_FLUSH))
+        return false;
+    if (p->compare.step != COMPARE_DONE)
+        (void)compare_position(p, fetch_offset, last_fetched_epoch);
+    return true;
 }
 
 bool partition_durable_position(const struct partition *p, struct fetcher_position *out)
@@ -39,87 +40,34 @@ bool partition_durable_position(const struct partition *p, struct fetcher_positi
     return p->role == PARTITION_FOLLOWER && p->state.leader >= 0;
 }
 
-/* Call this before records from `offset` on are removed. If they were committed, the leader has
- * lost them, and this copy may be the last one: it is set aside. */
-static enum error_code keep_committed(struct partition *p, int64_t offset, const char *reason)
+static enum error_code truncate_to(struct partition *p, enum cut_reason reason, int64_t offset,
+                                   int64_t wall_ms, struct partition_effects *fx)
 {
-    char aside[FS_PATH_MAX];
-    bool copy = p->node_id < 0; /* the copy of a replica that moves to another log folder */
-    if (offset >= p->high_watermark || p->config.unclean_elections || copy)
+    if (MUTANT(MUTANT_KEEP_EPOCHS_AT_END) && offset == log_end_offset(p->log))
         return ERR_NONE;
-    enum error_code err = log_set_aside(p->log, offset, aside);
-    if (err == ERR_NONE && aside[0] != '\0')
-        LOG_ERROR("the leader lacks committed records, what this follower has of them is set aside",
-                  "topic=%s partition=%d leader=%d offset=%lld high_watermark=%lld reason=%s "
-                  "kept=%s",
-                  p->topic, p->index, p->state.leader, (long long)offset,
-                  (long long)p->high_watermark, reason, aside);
-    return err;
+    return partition_cut(p, &(struct cut){reason, offset, .wall_ms = wall_ms}, fx);
 }
 
-static enum error_code truncate_to(struct partition *p, int64_t offset, int64_t now_ms,
-                                   const char *reason, struct partition_effects *fx)
+static enum error_code start_over(struct partition *p, enum cut_reason reason, int64_t offset,
+                                  struct partition_effects *fx)
 {
-    int64_t end = log_end_offset(p->log);
-    if (offset < p->high_watermark)
-        LOG_WARN("truncating below high watermark",
-                 "topic=%s partition=%d offset=%lld high_watermark=%lld reason=%s", p->topic,
-                 p->index, (long long)offset, (long long)p->high_watermark, reason);
-    else
-        LOG_INFO("truncating", "topic=%s partition=%d offset=%lld end=%lld reason=%s", p->topic,
-                 p->index, (long long)offset, (long long)end, reason);
-    if (MUTANT(MUTANT_KEEP_EPOCHS_AT_END) && offset == end)
-        return ERR_NONE;
-    enum error_code err = keep_committed(p, offset, reason);
-    if (err != ERR_NONE)
-        return err;
-    fx->cut = true;
-    fx->cut_to = offset;
-    /* A tiered log keeps the producers' state of the records before it. */
-    bool keeps = offset > log_first_base_offset(p->log) || partition_tier_has_records(p);
-    err = keeps ? log_truncate(p->log, offset, now_ms) : log_truncate_fully(p->log, offset);
-    p->high_watermark = MIN(p->high_watermark, log_end_offset(p->log));
-    return err;
+    struct cut cut = cut_to_start_over(p, reason, offset);
+    return partition_cut(p, &cut, fx);
 }
 
-/* The epochs are removed as well. Otherwise the next fetch would name one of them, and be refused
- * again. */
-static enum error_code begin_at(struct partition *p, int64_t offset, int64_t lost_from,
-                                const char *reason, struct partition_effects *fx)
+/* Deleted records stay deleted. And compaction may have removed records below `offset` because of
+ * newer ones, which go now. That happens only after an unclean election, or in a mirror. */
+enum error_code follower_cut_back(struct partition *p, enum cut_reason reason, int64_t offset,
+                                  int64_t wall_ms, struct partition_effects *fx)
 {
-    LOG_WARN("starting over", "topic=%s partition=%d start=%lld end=%lld at=%lld reason=%s",
-             p->topic, p->index, (long long)log_start_offset(p->log),
-             (long long)log_end_offset(p->log), (long long)offset, reason);
-    enum error_code err = keep_committed(p, lost_from, reason);
-    if (err != ERR_NONE)
-        return err;
-    fx->cut = true;
-    fx->cut_to = 0;
-    err = log_truncate_fully(p->log, offset);
-    if (err == ERR_NONE)
-        p->high_watermark = offset;
-    return err;
-}
-
-enum error_code partition_begin_anew(struct partition *p, int64_t offset, const char *reason,
-                                     struct partition_effects *fx)
-{
-    return begin_at(p, offset, offset, reason, fx);
-}
-
-enum error_code partition_start_over(struct partition *p, int64_t offset, const char *reason,
-                                     struct partition_effects *fx)
-{
-    if (!partition_tier_has_records(p))
-        return begin_at(p, offset, offset, reason, fx);
-    return begin_at(p, MIN(offset, p->tier.start_offset), MAX(offset, p->tier.end_offset), reason,
-                    fx);
+    if (offset < MAX(log_start_offset(p->log), log_cleaned_offset(p->log)))
+        return start_over(p, reason, log_start_offset(p->log), fx);
+    return truncate_to(p, reason, MIN(offset, log_end_offset(p->log)), wall_ms, fx);
 }
 
 /* The answer says that the leader's `diverging_epoch` ends at `diverging_end_offset`, before this
  * log's position. If this log has that epoch, it is truncated to the smaller end of the two.
- * Otherwise it is truncated to the end of its largest epoch below, and fetches again (KIP-279).
- * Deleted records stay deleted. */
+ * Otherwise it is truncated to the end of its largest epoch below, and fetches again (KIP-279). */
 static enum error_code truncate_diverging(struct partition *p, const struct fetched *answer,
                                           int64_t now_ms, struct partition_effects *fx)
 {
@@ -131,11 +79,7 @@ static enum error_code truncate_diverging(struct partition *p, const struct fetc
                          : end_offset;
     if (end_offset < 0)
         offset = 0; /* all records here are of later epochs, and none of them is the leader's */
-    /* Compaction may have removed records below this offset because of newer ones, which are
-     * truncated now. This happens only after an unclean election. */
-    if (offset < MAX(log_start_offset(p->log), log_cleaned_offset(p->log)))
-        return partition_start_over(p, log_start_offset(p->log), "diverging_epoch", fx);
-    return truncate_to(p, MIN(offset, log_end_offset(p->log)), now_ms, "diverging_epoch", fx);
+    return follower_cut_back(p, CUT_DIVERGED, offset, now_ms, fx);
 }
 
 /* Handles ERR_OFFSET_OUT_OF_RANGE, which is never fatal. Either the leader has deleted everything
@@ -150,44 +94,56 @@ static enum error_code recover_out_of_range(struct partition *p, const struct fe
     int64_t end = log_end_offset(p->log);
     if (partition_tier_is_leaving(p) && answer->log_start_offset < log_start_offset(p->log) &&
         answer->high_watermark >= p->high_watermark)
-        return begin_at(p, answer->log_start_offset, INT64_MAX, "tier_switched_off", fx);
+        return partition_cut(
+            p,
+            &(struct cut){CUT_TIER_OFF, .empties = true, .start_offset = answer->log_start_offset},
+            fx);
     /* The log starts over in three cases: the leader's log begins after this one ends, it ends
      * before this one begins, or this log ends within the leader's range and was refused all the
      * same, because the leader knows none of its epochs. */
     if (answer->log_start_offset > end || answer->high_watermark >= end ||
         answer->high_watermark < log_start_offset(p->log))
-        return partition_start_over(p, answer->log_start_offset, "out_of_range", fx);
-    return truncate_to(p, answer->high_watermark, now_ms, "out_of_range", fx);
+        return start_over(p, CUT_OUT_OF_RANGE, answer->log_start_offset, fx);
+    return truncate_to(p, CUT_OUT_OF_RANGE, answer->high_watermark, now_ms, fx);
 }
 
-static enum error_code append_fetched(struct partition *p, struct slice records, int64_t now_ms,
-                                      struct partition_effects *fx)
+/* Only committed records are compacted, so the batch after a gap ends below the leader's high
+ * watermark. But a mirror gets its gaps from the source. And a watermark that has not passed a
+ * follower outside the ISR may be waiting for it to return. */
+static int64_t gap_end_max(const struct partition *p, const struct fetched *answer)
+{
+    bool tells = node_in(p->state.isr, p->state.isr_count, p->node_id) ||
+                 answer->high_watermark > log_end_offset(p->log);
+    return tells && !partition_is_mirrored(p) ? answer->high_watermark : INT64_MAX;
+}
+
+static enum error_code append_fetched(struct partition *p, const struct fetched *answer,
+                                      int64_t now_ms, struct partition_effects *fx)
 {
     int64_t end = log_end_offset(p->log);
+    struct slice records = answer->records;
     struct batch_header header;
     if (records.size < BATCH_HEADER_SIZE)
         return ERR_NONE; /* only a part of a batch: fetch again */
     if (batch_header_decode(records, &header) != 0)
         return ERR_CORRUPT_MESSAGE;
-    bool holds_start = log_start_offset(p->log) == end && batch_last_offset(&header) >= end;
-    if (header.base_offset < end && !holds_start && batch_last_offset(&header) >= end &&
-        mirror_is_filler(&header)) /* this replica had copied more of the source than the leader */
-        return truncate_to(p, header.base_offset, now_ms, "left_out", fx);
-    if (header.base_offset < end && !holds_start)
+    if (header.base_offset < end && batch_last_offset(&header) < end)
         return ERR_NONE; /* the answer to a fetch from an earlier position */
-    if (mirror_may_end_in_gap(p, &header))
-        return truncate_to(p, end - 1, now_ms, "left_out", fx);
+    if (header.base_offset < end && log_start_offset(p->log) < end)
+        return compare_records(p, header.base_offset, records, now_ms, fx);
     enum error_code err = ERR_NONE;
     /* The leader's log start is within a batch, and this log is empty. It begins with the whole
      * batch. */
     if (header.base_offset < end)
-        err = partition_begin_anew(p, header.base_offset, "starts_within_a_batch", fx);
+        err = partition_cut(
+            p, &(struct cut){CUT_WITHIN_BATCH, .empties = true, .start_offset = header.base_offset},
+            fx);
     if (err == ERR_NONE && p->node_id >= 0) /* a copy in another log folder has no leader */
-        err = log_refuse_gap(p->log, &records, now_ms);
+        err = log_refuse_gap(p->log, &records, gap_end_max(p, answer));
     if (err == ERR_NONE)
         err = log_append_as_follower(p->log, records, now_ms);
     if (log_end_offset(p->log) > end)
-        fx->appended = p->mirror.has_followed = true;
+        fx->appended = true;
     return err;
 }
 
@@ -214,6 +170,9 @@ enum error_code partition_fetched(struct partition *p, const struct fetched *ans
         return ERR_NOT_LEADER_OR_FOLLOWER;
     if (answer->leader_epoch != p->state.leader_epoch && !MUTANT(MUTANT_ANSWER_OF_ANY_EPOCH))
         return ERR_NONE;
+    enum error_code err;
+    if (p->compare.step != COMPARE_DONE && compare_takes(p, answer, now_ms, &err, fx))
+        return err;
     if (answer->error_code == ERR_OFFSET_OUT_OF_RANGE)
         return recover_out_of_range(p, answer, now_ms, fx);
     if (answer->error_code == ERR_OFFSET_MOVED_TO_TIERED_STORAGE)
@@ -231,12 +190,12 @@ enum error_code partition_fetched(struct partition *p, const struct fetched *ans
     }
     if (MUTANT(MUTANT_STREAM_TAKES_REPEAT) && answer->streamed &&
         answer->from_offset >= p->high_watermark && answer->from_offset < log_end_offset(p->log))
-        (void)truncate_to(p, answer->from_offset, now_ms, "mutant", fx);
+        (void)truncate_to(p, CUT_DIVERGED, answer->from_offset, now_ms, fx);
     if (answer->streamed && answer->from_offset != log_end_offset(p->log) &&
         !MUTANT(MUTANT_STREAM_UNCHECKED))
         return ERR_OFFSET_NOT_AVAILABLE;
 
-    enum error_code err = append_fetched(p, answer->records, now_ms, fx);
+    err = append_fetched(p, answer, now_ms, fx);
     if (err != ERR_NONE)
         return err;
     take_watermark(p, answer->high_watermark, fx);

@@ -3,7 +3,9 @@
  */
 #pragma once
 
+#include "replication/partition/cut.h"
 #include "replication/partition/partition.h"
+#include "replication/partition/partition_compare.h"
 #include "replication/partition/partition_mirror.h"
 
 /* How long the leader waits before it sends a refused proposal again, or proposes its follower
@@ -77,6 +79,9 @@ struct partition {
     int64_t high_watermark;
     int64_t clock_ms; /* the latest monotonic time seen */
 
+    struct partition_compare compare;
+    const char *refused_cut; /* why the last cut was refused; NULL: it was made */
+
     struct partition_tier tier; /* owns its index; state.tier is not used */
     struct tier_proof proof;
     struct {
@@ -105,13 +110,9 @@ struct partition {
 
 bool node_in(const int32_t *nodes, int count, int32_t node_id);
 
-/* Begins with an empty log at `offset`. Committed records that go are set aside. */
-enum error_code partition_begin_anew(struct partition *p, int64_t offset, const char *reason,
-                                     struct partition_effects *fx) MUST_CHECK;
-/* The same for a follower whose log has nothing in common with the leader's. A tiered one begins
- * below the head's end, so that the leader sends it to the tail, with the producers' state. */
-enum error_code partition_start_over(struct partition *p, int64_t offset, const char *reason,
-                                     struct partition_effects *fx) MUST_CHECK;
+/* Removes a follower's records from `offset` on, which the leader does not have. */
+enum error_code follower_cut_back(struct partition *p, enum cut_reason reason, int64_t offset,
+                                  int64_t wall_ms, struct partition_effects *fx) MUST_CHECK;
 
 /* --- partition_tier.c --- */
 

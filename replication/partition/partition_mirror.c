@@ -5,7 +5,7 @@
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 #include "proto/records.h"
-#include "replication/log/log_internal.h"
+#include "replication/log/log_parts.h"
 #include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_tier.h"
@@ -185,20 +185,6 @@ bool mirror_is_gap_marker(const struct batch_header *h)
     return batch_is_control(h) && h->max_timestamp == BATCH_NO_TIMESTAMP;
 }
 
-bool mirror_may_end_in_gap(const struct partition *p, const struct batch_header *next)
-{
-    const struct partition_mirroring *m = &p->state.mirror;
-    int64_t end = log_end_offset(p->log);
-    if (!mirror_is_gap_marker(next) || p->mirror.has_followed || p->node_id < 0 ||
-        (!partition_is_mirrored(p) && m->own_epoch == 0))
-        return false;
-    /* A replica that may lead next has to keep all that is committed, and may not know how much
-     * that is. Below its own watermark no replica has a batch that the leader has left out. */
-    bool may_lead = p->state.eligible || node_in(p->state.isr, p->state.isr_count, p->node_id);
-    return (m->lost_end_offset == 0 || end < m->lost_offset) && !may_lead &&
-           end > MAX(p->high_watermark, MAX(log_start_offset(p->log), log_cleaned_offset(p->log)));
-}
-
 static void filler_build(struct buffer *out, int64_t offset, int64_t end_offset, int32_t epoch,
                          int64_t wall_ms)
 {
@@ -214,7 +200,7 @@ static void filler_build(struct buffer *out, int64_t offset, int64_t end_offset,
 
 static int64_t open_count(const struct partition *p)
 {
-    const struct producers *ps = &p->log->producers;
+    const struct producers *ps = log_producers(p->log);
     int64_t count = 0;
     FOR_EACH (txn, ps->txns.items, (ptrdiff_t)ps->txns.count)
         count += txn->last_offset < 0;
@@ -225,17 +211,15 @@ static int64_t open_count(const struct partition *p)
  * are cut. That may open other transactions, so they are counted again afterwards. */
 static void need_room(struct partition *p, int64_t end_offset, struct mirror_need *need)
 {
-    struct log *log = p->log;
     struct batch_header h;
-    int64_t from = MAX(end_offset - open_count(p), log_start_offset(log)), at;
-    if (segment_find(log->segments.items[log_segment_floor(log, from)], from, &at, &h) > 0)
+    int64_t from = MAX(end_offset - open_count(p), log_start_offset(p->log));
+    if (log_find_header(p->log, from, &h) > 0)
         from = MIN(from, h.base_offset);
     need_cut(p, NEED_CUT, from, end_offset, need);
     p->mirror.cut.for_markers = true;
 }
 
-/* The markers come last. So a follower that had got further than this leader ends within an empty
- * batch, and sees that. They have no time, which tells them from the source's. */
+/* The markers come last. They have no time, which tells them from the source's. */
 static enum error_code fill(struct partition *p, int64_t end_offset, int64_t wall_ms)
 {
     struct buffer batches = {0};
@@ -243,7 +227,7 @@ static enum error_code fill(struct partition *p, int64_t end_offset, int64_t wal
     int32_t epoch = log_latest_epoch(p->log, NULL);
     if (p->state.mirror.cuts && end_offset > p->state.mirror.end_offset) /* or it is cut again */
         epoch = MAX(epoch, p->state.mirror.own_epoch);
-    const struct producers *ps = &p->log->producers;
+    const struct producers *ps = log_producers(p->log);
     int64_t markers = MIN(open_count(p), end_offset - offset);
     LOG_WARN("a mirror leaves out records", "topic=%s partition=%d from=%lld to=%lld aborted=%lld",
              p->topic, p->index, (long long)offset, (long long)end_offset, (long long)markers);
@@ -346,6 +330,30 @@ enum error_code partition_mirrored(struct partition *p, struct mirror_position a
     return err;
 }
 
+/* A promoted leader ends the transactions that it knows. So if the source has none open, and this
+ * log has all of its markers, it will never end one from before the failback. */
+void partition_mirror_stable(struct partition *p, const struct fetched *answer,
+                             int64_t stable_offset, struct mirror_need *need)
+{
+    const struct producers *ps = log_producers(p->log);
+    int64_t source_start = answer->log_start_offset;
+    if (!copies(p) || !p->state.mirror.cuts || answer->error_code != ERR_NONE ||
+        answer->diverging_epoch >= 0 || log_end_offset(p->log) != answer->high_watermark)
+        return;
+    /* The last stable offset is not below the start, also if a transaction is open there. */
+    if (stable_offset <= source_start && stable_offset != answer->high_watermark)
+        return;
+    FOR_EACH (txn, ps->txns.items, (ptrdiff_t)ps->txns.count) {
+        int64_t last = log_producer_last_offset(p->log, txn->producer_id);
+        /* One whose records are about to be deleted here is forgotten then. */
+        bool stays = last >= MAX(partition_mirror_start(p), log_start_offset(p->log));
+        if (txn->last_offset < 0 && last < MIN(p->state.mirror.end_offset, source_start) && stays) {
+            need_room(p, source_start, need);
+            return;
+        }
+    }
+}
+
 void partition_mirror_started(struct partition *p, struct mirror_position at, int64_t start_offset,
                               struct mirror_need *need)
 {
@@ -370,10 +378,10 @@ enum error_code partition_mirror_begin(struct partition *p, int64_t offset,
 {
     if (!copies(p) || !is_empty(p))
         return ERR_NONE;
-    fx->cut = fx->appended = fx->watermark_advanced = true; /* everybody has to look again */
-    fx->cut_to = 0;
-    enum error_code err = log_truncate_fully(p->log, offset);
-    p->high_watermark = p->epoch_start_offset = log_end_offset(p->log);
+    struct cut cut = {CUT_SOURCE_START, .empties = true, .start_offset = offset};
+    enum error_code err = partition_cut(p, &cut, fx);
+    fx->appended = fx->watermark_advanced = true; /* everybody has to look again */
+    p->epoch_start_offset = log_end_offset(p->log);
     return err;
 }
 
@@ -394,20 +402,10 @@ int64_t partition_mirror_committed(const struct partition *p)
 void mirror_forget_deleted(struct partition *p)
 {
     const struct partition_mirroring *m = &p->state.mirror;
-    struct producers *ps = &p->log->producers;
-    int64_t start = log_start_offset(p->log), below = start;
-    if (!partition_is_mirrored(p))
-        below = m->own_epoch > 0 ? MIN(start, m->end_offset) : -1;
-    for (size_t i = 0; i < ps->txns.count && ps->txns.items[i].first_offset < below;) {
-        struct producer *of = map_find(&ps->by_id, MAP_KEY(ps->txns.items[i].producer_id));
-        if (ps->txns.items[i].last_offset >= 0 ||
-            log_producer_last_offset(p->log, of->id) >= start) {
-            i++;
-            continue;
-        }
-        of->txn_first_offset = -1;
-        vec_remove(&ps->txns, i);
-    }
+    if (partition_is_mirrored(p))
+        log_forget_deleted_txns(p->log, log_start_offset(p->log));
+    else if (m->own_epoch > 0)
+        log_forget_deleted_txns(p->log, MIN(log_start_offset(p->log), m->end_offset));
 }
 
 int64_t partition_mirror_start(const struct partition *p)
@@ -456,10 +454,9 @@ int64_t partition_mirror_lasting(struct partition *p, int64_t from, int64_t stab
 
 static bool last_batch(struct partition *p, struct batch_header *h)
 {
-    int64_t last = log_end_offset(p->log) - 1, at;
+    int64_t last = log_end_offset(p->log) - 1;
     return last >= log_start_offset(p->log) && position(p).offset == last + 1 &&
-           p->state.mirror.lost_end_offset <= last &&
-           segment_find(p->log->segments.items[log_segment_floor(p->log, last)], last, &at, h) > 0;
+           p->state.mirror.lost_end_offset <= last && log_find_header(p->log, last, h) > 0;
 }
 
 bool partition_mirror_can_recognize(struct partition *p)

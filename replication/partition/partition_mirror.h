@@ -9,10 +9,13 @@
  *    What is cut is set aside.
  * 3. Where the source has deleted records that were not copied, empty batches fill the log, and
  *    transactions that were open are aborted. If their markers need more offsets than are lost, the
- *    last batches are cut.
+ *    last batches are cut. Followers find these batches by comparing (partition_compare.h).
  * 4. A promoted leader ends the source's open transactions before anybody writes.
  * 5. A producer of this cluster may have an id that the source has given out, too. What the log
  *    knows of the other one neither refuses its batches nor takes them for duplicates.
+ * 6. A failback may cut the marker of a transaction whose records the new source has deleted. If
+ *    this log keeps them longer, its last batches below the source's start count as lost, so that
+ *    rule 3 ends the transaction.
  *
  * Lock: the partition's.
  */
@@ -60,6 +63,10 @@ enum error_code partition_mirrored(struct partition *p, struct mirror_position a
                                    const struct fetched *answer, int64_t wall_ms,
                                    struct mirror_need *need,
                                    struct partition_effects *fx) MUST_CHECK;
+/* Rule 6. Call it if partition_mirrored() has taken `answer` and needs nothing. stable_offset is
+ * the source's last stable offset in that answer; -1: not known. */
+void partition_mirror_stable(struct partition *p, const struct fetched *answer,
+                             int64_t stable_offset, struct mirror_need *need);
 /* The source's log starts at start_offset, and it has refused a Fetch from `at`. */
 void partition_mirror_started(struct partition *p, struct mirror_position at, int64_t start_offset,
                               struct mirror_need *need);
@@ -98,7 +105,6 @@ struct mirror_lasting {
 
 struct partition_mirror {
     bool unready;        /* this leader has not cut its log, or not ended the transactions, yet */
-    bool has_followed;   /* this follower has appended records of its present leader */
     bool fresh;          /* it began with an empty log, and has not caught up since */
     int32_t fresh_epoch; /* of the source, then */
     int64_t current_ms;  /* the source wrote what this log lacks after this time */
@@ -128,7 +134,5 @@ void mirror_forget_deleted(struct partition *p);
 /* Whether it is a batch of rule 3. */
 bool mirror_is_filler(const struct batch_header *h);
 bool mirror_is_gap_marker(const struct batch_header *h);
-/* Whether this follower's last batch may be one that the others have left out, if the leader goes
- * on with `next`. The metadata has only the last lost range, and it may have missed an earlier one.
- */
-bool mirror_may_end_in_gap(const struct partition *p, const struct batch_header *next);
+/* Whether this partition is promoted, and its log ends with records that were written since. */
+bool mirror_has_own_records(const struct partition *p);

@@ -6,87 +6,141 @@
 #include "proto/base/mutant.h"
 #include "proto/records.h"
 #include "replication/log/cleanup/log_purges.h"
-#include "replication/log/log_internal.h"
+#include "replication/log/log_parts.h"
 #include "replication/log/log_txn.h"
-#include "replication/log/recovery/log_aside.h"
-#include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_purges.h"
 
 /* --- Cuts --- */
 
-/* Removes the records from `offset` on. With anew_offset not -1 all go, and the log begins
- * there. */
-static enum error_code cut_off(struct partition *p, int64_t offset, int64_t anew_offset,
-                               const char *event, struct partition_effects *fx)
+bool mirror_has_own_records(const struct partition *p)
 {
-    char aside[FS_PATH_MAX];
-    int64_t first = log_first_base_offset(p->log);
-    bool all = anew_offset >= 0 || offset <= first;
-    enum error_code err = log_set_aside(p->log, all ? first : offset, aside);
-    if (err != ERR_NONE)
-        return err;
-    LOG_WARN(event, "topic=%s partition=%d offset=%lld end=%lld kept=%s", p->topic, p->index,
-             (long long)(anew_offset >= 0 ? anew_offset : offset),
-             (long long)log_end_offset(p->log), aside);
-    fx->cut = true;
-    fx->cut_to = all ? 0 : offset;
-    err = all ? log_truncate_fully(p->log, anew_offset >= 0 ? anew_offset : offset)
-              : log_truncate(p->log, offset, p->state.mirror.wall_ms);
-    p->high_watermark =
-        MAX(MIN(p->high_watermark, log_end_offset(p->log)), log_start_offset(p->log));
-    p->mirror.source_start_offset = p->mirror.begun_offset = 0;
-    p->mirror.lasting = (struct mirror_lasting){0};
-    return err;
+    int32_t own_epoch = p->state.mirror.own_epoch;
+    int64_t end = log_end_offset(p->log);
+    return own_epoch > 0 && !partition_is_mirrored(p) && log_start_offset(p->log) < end &&
+           log_epoch_at(p->log, end - 1) >= own_epoch;
 }
 
-static enum error_code anew(struct partition *p, int64_t start_offset, struct partition_effects *fx)
+/* If the cut is refused, the replica takes its role with the records that it has. */
+static enum error_code cut_off(struct partition *p, struct cut cut, const char *event,
+                               struct partition_effects *fx)
 {
-    return cut_off(p, start_offset, start_offset, "a mirror copies a log anew", fx);
+    char kept[FS_PATH_MAX];
+    int64_t end = log_end_offset(p->log);
+    cut.kept = kept;
+    cut.wall_ms = p->state.mirror.wall_ms;
+    enum error_code err = partition_cut(p, &cut, fx);
+    if (err != ERR_NONE)
+        return err == ERR_OPERATION_NOT_ATTEMPTED ? ERR_NONE : err;
+    LOG_WARN(event, "topic=%s partition=%d offset=%lld end=%lld kept=%s", p->topic, p->index,
+             (long long)(cut.empties ? cut.start_offset : cut.offset), (long long)end, kept);
+    p->mirror.source_start_offset = p->mirror.begun_offset = 0;
+    p->mirror.lasting = (struct mirror_lasting){0};
+    return ERR_NONE;
+}
+
+static struct cut cut_all(const struct partition *p, enum cut_reason reason, int64_t start_offset)
+{
+    return (struct cut){reason, log_first_base_offset(p->log), .empties = true,
+                        .start_offset = start_offset};
+}
+
+static enum error_code anew(struct partition *p, enum cut_reason reason, int64_t start_offset,
+                            struct partition_effects *fx)
+{
+    return cut_off(p, cut_all(p, reason, start_offset), "a mirror copies a log anew", fx);
+}
+
+static enum error_code cut_empty_epochs(struct partition *p, struct partition_effects *fx)
+{
+    struct cut cut = {CUT_EMPTY_EPOCHS, log_end_offset(p->log), .wall_ms = p->state.mirror.wall_ms};
+    return partition_cut(p, &cut, fx);
+}
+
+/* The first batch of each producer among those that are about to be cut. */
+struct first_batches {
+    struct map seen; /* producer ids */
+    VEC(struct batch_header) list;
+};
+
+static int note_first_batch(void *arg, const struct log_found *found)
+{
+    struct first_batches *first = arg;
+    const struct batch_header *h = &found->header;
+    if (batch_has_producer(h) && !batch_is_control(h) &&
+        map_find(&first->seen, MAP_KEY(h->producer_id)) == NULL) {
+        map_put(&first->seen, MAP_KEY(h->producer_id), first);
+        vec_push(&first->list, *h);
+    }
+    return 0;
+}
+
+/* Whether the log still has the batch that this producer wrote before `next`, which is cut. */
+static bool has_batch_before(struct log *log, const struct batch_header *next)
+{
+    int64_t last = log_producer_last_offset(log, next->producer_id);
+    struct batch_header h;
+    return next->base_sequence == 0 || last >= log_cleaned_offset(log) ||
+           (last >= 0 && log_find_header(log, last, &h) > 0 && h.producer_id == next->producer_id &&
+            batch_last_sequence(&h) == next->base_sequence - 1);
 }
 
 /* Compaction may have removed older values in favor of records that are cut, or whose commit is
- * cut. A log that follows gets them again, from start_offset on. */
-static enum error_code cut_or_empty(struct partition *p, int64_t offset, int64_t start_offset,
+ * cut. And of a producer's batches it keeps only the last one for its sequence number. A log that
+ * follows gets all that again, from start_offset on. */
+static enum error_code cut_or_empty(struct partition *p, struct cut cut, int64_t start_offset,
                                     const char *event, struct partition_effects *fx)
 {
-    int64_t cleaned = log_cleaned_offset(p->log), start = log_start_offset(p->log);
-    enum error_code err = cut_off(p, offset, -1, event, fx);
-    bool whole =
-        offset >= MAX(cleaned, start) && producers_first_open(&p->log->producers) >= cleaned;
+    int64_t cleaned = log_cleaned_offset(p->log);
+    struct first_batches first = {0};
+    bool whole = cut.offset >= MAX(cleaned, log_start_offset(p->log));
+    if (whole && cleaned > log_start_offset(p->log))
+        whole = log_each_header(p->log, cut.offset, note_first_batch, &first) == 0;
+    enum error_code err = cut_off(p, cut, event, fx);
+    whole = whole && producers_first_open(log_producers(p->log)) >= cleaned;
+    FOR_EACH (h, first.list.items, (ptrdiff_t)first.list.count)
+        whole = whole && err == ERR_NONE && has_batch_before(p->log, h);
+    map_deinit(&first.seen);
+    vec_deinit(&first.list);
     if (err != ERR_NONE || whole || !partition_is_mirrored(p) || log_size_bytes(p->log) == 0)
         return err;
-    return anew(p, MIN(start_offset, offset), fx);
+    return anew(p, CUT_COMPACTED, MIN(start_offset, cut.offset), fx);
 }
 
 /* What a crash leaves of a compacted log may lack values, and has nothing more to cut. So it counts
  * as an unfinished copy meanwhile, which a follower begins anew (partition_purges.h). */
-static enum error_code cut_at(struct partition *p, int64_t offset, int64_t start_offset,
+static enum error_code cut_at(struct partition *p, struct cut cut, int64_t start_offset,
                               const char *event, struct partition_effects *fx)
 {
     int64_t purged = log_purges(p->log).end_offset;
-    bool notes = partition_is_mirrored(p) && log_cleaned_offset(p->log) > 0 && purged <= offset;
-    enum error_code err = notes ? purges_store(p, offset + 1) : ERR_NONE;
+    bool notes = partition_is_mirrored(p) && log_cleaned_offset(p->log) > 0 && purged <= cut.offset;
+    enum error_code err = notes ? purges_store(p, cut.offset + 1) : ERR_NONE;
     if (err == ERR_NONE)
-        err = cut_or_empty(p, offset, start_offset, event, fx);
+        err = cut_or_empty(p, cut, start_offset, event, fx);
     return err == ERR_NONE && notes ? purges_store(p, purged) : err;
+}
+
+static enum error_code cut_after_end(struct partition *p, int64_t offset,
+                                     struct partition_effects *fx)
+{
+    if (offset >= log_end_offset(p->log))
+        return cut_empty_epochs(p, fx);
+    return cut_at(p, (struct cut){CUT_MIRROR_END, .offset = offset}, log_start_offset(p->log),
+                  "records after the mirror end are set aside", fx);
 }
 
 static enum error_code cut_at_mirror_end(struct partition *p, struct partition_effects *fx)
 {
     const struct partition_mirroring *m = &p->state.mirror;
     int32_t epoch, latest = log_latest_epoch(p->log, NULL);
-    int64_t offset = MIN(m->end_offset, log_end_offset(p->log)), epoch_end;
+    int64_t offset = m->end_offset, epoch_end;
     if (latest < 0 || latest >= m->own_epoch || MUTANT(MUTANT_MIRROR_NO_FAILBACK_CUT))
         return ERR_NONE;
     if (m->end_epoch >= 0) {
         log_epoch_end(p->log, m->end_epoch, &epoch, &epoch_end);
         offset = MIN(offset, epoch_end >= 0 ? epoch_end : log_start_offset(p->log));
     }
-    if (offset == log_end_offset(p->log)) /* only epochs without records go */
-        return log_truncate(p->log, offset, m->wall_ms);
-    return cut_at(p, offset, log_start_offset(p->log), "records after the mirror end are set aside",
-                  fx);
+    return cut_after_end(p, offset, fx);
 }
 
 /* After `mirror back`, the source has these records under its own epochs and producer ids. */
@@ -94,36 +148,28 @@ static enum error_code cut_own_epochs(struct partition *p, struct partition_effe
 {
     const struct partition_mirroring *m = &p->state.mirror;
     int32_t latest = log_latest_epoch(p->log, NULL);
+    int64_t start = log_start_offset(p->log);
     if (!partition_is_mirrored(p) || m->own_epoch == 0 || latest < m->own_epoch ||
         latest > m->end_epoch)
         return ERR_NONE;
-    if (m->end_offset >= log_end_offset(p->log)) /* only epochs without records go */
-        return log_truncate(p->log, log_end_offset(p->log), m->wall_ms);
-    if (log_start_offset(p->log) > m->end_offset)
-        return anew(p, log_start_offset(p->log), fx);
-    return cut_at(p, m->end_offset, log_start_offset(p->log),
-                  "records after the mirror end are set aside", fx);
+    return start > m->end_offset ? anew(p, CUT_MIRROR_END, start, fx)
+                                 : cut_after_end(p, m->end_offset, fx);
 }
 
 /* A replica may have copied more than the leader that found the records lost. They were never
- * committed, and the others have empty batches there. */
+ * committed. No leader may keep them, because replicas of older releases cut here in each epoch. */
 static enum error_code cut_at_loss(struct partition *p, struct partition_effects *fx)
 {
     const struct partition_mirroring *m = &p->state.mirror;
-    struct log *log = p->log;
     struct batch_header h;
-    int64_t position;
-    if (m->lost_end_offset == 0 || m->lost_offset < log_start_offset(log) ||
-        m->lost_offset >= log_end_offset(log))
+    if (m->lost_end_offset == 0 || m->lost_offset < log_start_offset(p->log) ||
+        mirror_has_own_records(p) || log_find_header(p->log, m->lost_offset, &h) <= 0)
         return ERR_NONE;
-    struct segment *seg = log->segments.items[log_segment_floor(log, m->lost_offset)];
-    if (segment_find(seg, m->lost_offset, &position, &h) <= 0 || h.records_count == 0 ||
-        mirror_is_gap_marker(&h) || batch_last_offset(&h) >= m->lost_end_offset)
+    if (h.records_count == 0 || mirror_is_gap_marker(&h) ||
+        batch_last_offset(&h) >= m->lost_end_offset)
         return ERR_NONE;
-    /* After a failover before the range was filled, this cluster has written there. */
-    if (!partition_is_mirrored(p) && h.leader_epoch >= m->own_epoch)
-        return ERR_NONE;
-    return cut_off(p, m->lost_offset, -1, "records in a lost range are set aside", fx);
+    return cut_off(p, (struct cut){CUT_LOST_RANGE, .offset = m->lost_offset},
+                   "records in a lost range are set aside", fx);
 }
 
 enum error_code mirror_cut(struct partition *p, struct partition_effects *fx)
@@ -135,32 +181,35 @@ enum error_code mirror_cut(struct partition *p, struct partition_effects *fx)
 static enum error_code cut_as_needed(struct partition *p, struct partition_effects *fx)
 {
     const struct mirror_need *n = &p->mirror.cut;
-    if ((n->kind == NEED_ANEW ? n->end_offset : n->offset) < partition_fixed_end(p))
-        return ERR_NONE; /* an upload came in between; the next answer stops the copy */
+    struct cut cut = n->kind == NEED_ANEW ? cut_all(p, CUT_SOURCE_PURGED, n->end_offset)
+                                          : (struct cut){CUT_SOURCE_LOST, .offset = n->offset};
+    /* An upload may have come in between. The next answer then stops the copy. */
+    if (n->kind == NEED_NOTHING || cut_refusal(p, &cut) != NULL)
+        return ERR_NONE;
     if (n->kind == NEED_ANEW) {
         /* First, because after a crash an empty log does not tell that followers are stale. */
         int rc = log_purges_note(p->log, n->offset);
         if (rc != 0)
             return log_disk_error(p->log, "note purged records", rc);
         p->mirror.purged_offset = n->offset;
-        return anew(p, n->end_offset, fx);
+        return anew(p, CUT_SOURCE_PURGED, n->end_offset, fx);
     }
-    if (n->kind != NEED_CUT || MUTANT(MUTANT_MIRROR_NEVER_CUTS))
+    /* If the lost range is still noted, the epoch began for another reason. The metadata would not
+     * name what is cut here. */
+    if ((n->for_markers && p->state.mirror.lost_end_offset > n->offset) ||
+        MUTANT(MUTANT_MIRROR_NEVER_CUTS))
         return ERR_NONE;
-    /* The epoch began for another reason. Followers would keep what is before the lost range. */
-    if (n->for_markers && p->state.mirror.lost_end_offset > 0)
-        return ERR_NONE;
-    return cut_at(p, n->offset, n->end_offset, "the source lost records, the mirror cuts them too",
-                  fx);
+    return cut_at(p, cut, n->end_offset, "the source lost records, the mirror cuts them too", fx);
 }
 
 /* --- A new leader --- */
 
 static int64_t newest_ms(const struct log *log)
 {
-    for (size_t i = log->segments.count; i > 0; i--)
-        if (log->segments.items[i - 1]->max_timestamp >= 0)
-            return log->segments.items[i - 1]->max_timestamp;
+    struct log_segments all = log_segments_from(log, 0);
+    for (size_t i = all.count; i > 0; i--)
+        if (all.items[i - 1]->max_timestamp >= 0)
+            return all.items[i - 1]->max_timestamp;
     return 0;
 }
 
@@ -204,7 +253,7 @@ static bool commits(const struct partition *p, int64_t producer_id)
 /* The marker has the producer's next epoch, so that none of its batches comes after it. */
 static enum error_code txn_end(struct partition *p, int64_t producer_id)
 {
-    const struct producer *of = map_find(&p->log->producers.by_id, MAP_KEY(producer_id));
+    const struct producer *of = map_find(&log_producers(p->log)->by_id, MAP_KEY(producer_id));
     struct control_record marker = {commits(p, producer_id) ? CONTROL_COMMIT : CONTROL_ABORT,
                                     MAX(of->coordinator_epoch, 0)};
     int64_t wall_ms = p->state.mirror.wall_ms, offset;
@@ -223,7 +272,7 @@ static enum error_code txn_end(struct partition *p, int64_t producer_id)
 
 enum error_code mirror_after_leading(struct partition *p, struct partition_effects *fx)
 {
-    const struct producers *ps = &p->log->producers;
+    const struct producers *ps = log_producers(p->log);
     enum error_code err = ERR_NONE;
     if (!p->mirror.unready)
         return ERR_NONE;
@@ -264,10 +313,7 @@ enum error_code mirror_check_append(const struct partition *p, const struct batc
 static bool is_in_log(struct log *log, const struct batch_header *h, int64_t offset)
 {
     struct batch_header found;
-    int64_t position;
-    return offset >= log_first_base_offset(log) &&
-           segment_find(log->segments.items[log_segment_floor(log, offset)], offset, &position,
-                        &found) > 0 &&
+    return offset >= log_first_base_offset(log) && log_find_header(log, offset, &found) > 0 &&
            found.base_offset == offset && found.base_timestamp == h->base_timestamp;
 }
 

@@ -4,7 +4,7 @@
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 #include "replication/log/cleanup/log_purges.h"
-#include "replication/log/log_internal.h"
+#include "replication/log/log_parts.h"
 #include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_internal.h"
 
@@ -52,9 +52,14 @@ static int64_t purged_below(const struct partition *p, struct log_purges purges)
     return MAX(purges.end_offset, log_purges(p->log).end_offset);
 }
 
+static bool is_or_was_mirrored(const struct partition *p)
+{
+    return partition_is_mirrored(p) || p->state.mirror.own_epoch > 0;
+}
+
 struct log_purges purges_of_refusal(const struct partition *p)
 {
-    return partition_is_mirrored(p) ? log_purges(p->log) : (struct log_purges){0};
+    return is_or_was_mirrored(p) ? log_purges(p->log) : (struct log_purges){0};
 }
 
 static bool is_of_leader(const struct partition *p, const struct fetched *answer)
@@ -65,8 +70,9 @@ static bool is_of_leader(const struct partition *p, const struct fetched *answer
 bool purges_begin_copy(const struct partition *p, const struct fetched *answer,
                        struct log_purges purges)
 {
-    bool counts =
-        is_of_leader(p, answer) && answer->error_code == ERR_NONE && answer->records.size > 0;
+    bool tells = answer->records.size > 0 ||
+                 (answer->diverging_epoch >= 0 && p->compare.step == COMPARE_EPOCHS);
+    bool counts = is_of_leader(p, answer) && answer->error_code == ERR_NONE && tells;
     return counts && log_end_offset(p->log) < purged_below(p, purges) &&
            !is_same_copy(p, answer, purges) && !MUTANT(MUTANT_PURGES_IGNORED);
 }
@@ -82,16 +88,15 @@ enum error_code purges_follow(struct partition *p, const struct fetched *answer,
     enum error_code err = ERR_NONE;
     p->copy.begun = false;
     /* A mirror counts records as purged before it has them. Members of the ISR began anew then. */
-    bool current = (partition_is_mirrored(p) || p->state.mirror.own_epoch > 0) &&
-                   node_in(p->state.isr, p->state.isr_count, p->node_id);
+    bool current = is_or_was_mirrored(p) && node_in(p->state.isr, p->state.isr_count, p->node_id);
     if (!current && (log_start_offset(p->log) < end || end > answer->log_start_offset)) {
-        LOG_WARN("copying the log anew, because tombstones or markers that it lacks are gone",
-                 "topic=%s partition=%d leader=%d end=%lld purged_below=%lld", p->topic, p->index,
-                 p->state.leader, (long long)end, (long long)purged);
-        fx->cut = true;
-        fx->cut_to = 0;
-        err = log_truncate_fully(p->log, answer->log_start_offset);
-        p->high_watermark = err == ERR_NONE ? answer->log_start_offset : p->high_watermark;
+        struct cut cut = {CUT_LEADER_PURGED, .empties = true,
+                          .start_offset = answer->log_start_offset};
+        if (cut_refusal(p, &cut) == NULL)
+            LOG_WARN("copying the log anew, because tombstones or markers that it lacks are gone",
+                     "topic=%s partition=%d leader=%d end=%lld purged_below=%lld", p->topic,
+                     p->index, p->state.leader, (long long)end, (long long)purged);
+        err = partition_cut(p, &cut, fx);
     }
     if (err == ERR_NONE && !MUTANT(MUTANT_PURGES_NOT_INHERITED))
         err = purges_store(p, purges.end_offset);

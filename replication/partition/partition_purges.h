@@ -11,6 +11,9 @@
  *    waited for only so long, because it may never return.
  * 3. The leader of a mirror tells the offset also when a fetch is out of range, because it may have
  *    emptied its log. A follower notes it before it empties its own, since it may lead next.
+ * 4. It tells it with the end of an epoch, too, for which a follower asks first
+ *    (partition_compare.h). Otherwise a stale follower would join the ISR with its first position,
+ *    because the watermark of a new copy is low.
  *
  * Only committed records are purged. So rule 1 never empties a member of the ISR.
  *
@@ -23,7 +26,7 @@
 /* Rule 2. Call it regularly. wait_ms is log.cleaner.replica.wait.ms. */
 bool partition_may_purge(struct partition *p, int64_t now_ms, int64_t wait_ms);
 
-/* Rule 3: what a leader tells with ERR_OFFSET_OUT_OF_RANGE. */
+/* Rules 3 and 4: what a leader tells without records. */
 struct log_purges purges_of_refusal(const struct partition *p);
 /* Whether purges_follow() has something to do for rule 1. It then waits for the disk. */
 bool purges_begin_copy(const struct partition *p, const struct fetched *answer,

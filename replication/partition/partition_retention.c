@@ -2,7 +2,7 @@
 #include "replication/partition/partition_retention.h"
 
 #include "proto/base/logging.h"
-#include "replication/log/log_internal.h"
+#include "replication/log/log_parts.h"
 #include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_tier.h"
@@ -20,14 +20,13 @@ int partition_apply_retention(struct partition *p, struct age age)
 }
 
 /* Whether this log has a record below `offset` that retention must keep. */
-static bool keeps_below(struct log *log, int64_t offset, int64_t now_ms)
+static bool keeps_below(struct partition *p, int64_t offset, int64_t now_ms)
 {
-    const struct log_config *config = &log->config;
+    const struct log_config *config = &p->config.log;
+    struct log *log = p->log;
     if (!config->delete_enabled || config->retention_ms < 0)
         return false; /* no clock has a say */
-    int64_t rest_bytes = 0;
-    for (size_t i = log_segment_floor(log, offset); i < log->segments.count; i++)
-        rest_bytes += log->segments.items[i]->size;
+    int64_t rest_bytes = log_segments_from(log, offset).size_bytes;
     if (config->retention_bytes >= 0 && rest_bytes >= config->retention_bytes)
         return false;
     int64_t young_ms = MAX(now_ms + EARLY_MS_MAX - config->retention_ms, (int64_t)0);
@@ -44,7 +43,7 @@ void partition_check_starts(struct partition *p, struct age age)
         if (!follower_start_is_unchecked(p, f))
             continue;
         f->checked_start = f->log_start_offset;
-        f->deleted_early = age.expires && keeps_below(p->log, f->log_start_offset, age.ms);
+        f->deleted_early = age.expires && keeps_below(p, f->log_start_offset, age.ms);
         if (f->deleted_early)
             LOG_WARN("a follower deleted records that are not past retention",
                      "topic=%s partition=%d follower=%d start=%lld leader_start=%lld next=\"it "

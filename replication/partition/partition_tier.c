@@ -3,8 +3,9 @@
 
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
-#include "replication/log/log_internal.h"
+#include "replication/log/log_parts.h"
 #include "replication/log/log_tail.h"
+#include "replication/log/recovery/log_doubt.h"
 #include "replication/partition/partition_internal.h"
 
 bool partition_tier_has_records(const struct partition *p)
@@ -73,10 +74,10 @@ int64_t partition_stored_start_offset(const struct partition *p)
 static bool epochs_differ(const struct partition *p, const struct partition_tier *head)
 {
     int64_t end = head->end_offset;
-    if (p->fits.version == head->version && p->fits.truncations == p->log->truncations)
+    if (p->fits.version == head->version && p->fits.truncations == log_truncations(p->log))
         return false;
-    if (head->last_epoch < 0 || p->log->epochs_unsure || end <= log_start_offset(p->log) ||
-        end > log_end_offset(p->log))
+    if (head->last_epoch < 0 || log_sure_epochs(p->log) == NULL ||
+        end <= log_start_offset(p->log) || end > log_end_offset(p->log))
         return false;
     int32_t own = log_epoch_at(p->log, end - 1);
     return own >= 0 && own != head->last_epoch;
@@ -95,12 +96,6 @@ bool partition_tier_may_start_over(const struct partition *p, const struct parti
     return epochs_differ(p, head) || (leads && log_end_offset(p->log) < head->end_offset);
 }
 
-static int take_base_offset(void *arg, const struct log_found *found)
-{
-    *(int64_t *)arg = found->header.base_offset;
-    return 1;
-}
-
 /* A log that has copied a gap of compaction notes the epoch of the next batch for all of the gap.
  * So a later epoch than the store's shows another history only if it has a batch below the store's
  * end. Returns 1, 0 or -errno. */
@@ -109,14 +104,15 @@ static int must_start_over(struct partition *p, const struct partition_state *st
     const struct partition_tier *head = newest_head(p, state);
     if (!epochs_differ(p, head) || log_epoch_at(p->log, head->end_offset - 1) < head->last_epoch)
         return partition_tier_may_start_over(p, state);
-    int64_t later_from, base_offset = INT64_MAX;
+    int64_t later_from;
+    struct batch_header later;
     log_epoch_end(p->log, head->last_epoch, &(int32_t){0}, &later_from);
     later_from = MAX(later_from, log_first_epoch_start(p->log));
-    int found = log_each_header(p->log, later_from, take_base_offset, &base_offset);
-    if (found < 0 || base_offset < head->end_offset)
+    int found = log_find_header(p->log, later_from, &later);
+    if (found < 0 || (found > 0 && later.base_offset < head->end_offset))
         return found < 0 ? found : 1;
     p->fits.version = head->version;
-    p->fits.truncations = p->log->truncations;
+    p->fits.truncations = log_truncations(p->log);
     return 0;
 }
 
@@ -142,13 +138,16 @@ enum error_code tier_apply(struct partition *p, const struct partition_state *st
         return ERR_NONE;
     /* What the store has was committed. After an unclean election, the leader goes on there. */
     bool leads = state->leader == p->node_id;
+    int64_t end = p->tier.end_offset;
     enum error_code err = ERR_NONE;
-    if (starts_over > 0 && !MUTANT(MUTANT_TIER_HISTORY_IGNORED))
-        err = leads ? partition_begin_anew(p, p->tier.end_offset, "store_has_more", fx)
-                    : partition_start_over(p, p->tier.end_offset, "store_has_other_records", fx);
+    if (starts_over > 0 && !MUTANT(MUTANT_TIER_HISTORY_IGNORED)) {
+        struct cut cut = {CUT_STORE_HAS_MORE, end, .empties = true, .start_offset = end};
+        cut = leads ? cut : cut_to_start_over(p, CUT_STORE_DIFFERS, end);
+        err = partition_cut(p, &cut, fx);
+    }
     if (err != ERR_NONE)
         return err;
-    int64_t committed = MIN(p->tier.end_offset, log_end_offset(p->log));
+    int64_t committed = MIN(end, log_end_offset(p->log));
     if (leads && p->high_watermark < committed) {
         p->high_watermark = committed;
         fx->watermark_advanced = true;
@@ -179,7 +178,7 @@ bool tier_sends_to_tail(const struct partition *p, const struct follower_fetch *
 
 int64_t partition_tail(const struct partition *p, struct buffer *producers)
 {
-    if (!partition_tier_has_records(p) || partition_tier_is_first_copy(p) || p->log->doubted)
+    if (!partition_tier_has_records(p) || partition_tier_is_first_copy(p) || log_is_doubted(p->log))
         return -1;
     log_tail_producers(p->log, MUTANT(MUTANT_TIER_PRODUCERS_LOST) ? 0 : tail_offset(p), producers);
     return tail_offset(p);
@@ -195,9 +194,7 @@ enum error_code tier_follow_tail(struct partition *p, const struct fetched *answ
     LOG_INFO("copying only the tail, the store has the rest",
              "topic=%s partition=%d end=%lld at=%lld", p->topic, p->index,
              (long long)log_end_offset(p->log), (long long)offset);
-    fx->cut = true;
-    fx->cut_to = 0;
-    enum error_code err = log_tail_begin(p->log, offset, answer->records, now_ms);
-    p->high_watermark = err == ERR_NONE ? offset : MIN(p->high_watermark, log_end_offset(p->log));
-    return err;
+    struct cut cut = {CUT_TIER_TAIL, .empties = true, .start_offset = offset,
+                      .producers = answer->records, .wall_ms = now_ms};
+    return partition_cut(p, &cut, fx);
 }

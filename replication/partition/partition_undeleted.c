@@ -1,12 +1,12 @@
 /* A new leader writes the markers that its partition missed while the topic was deleted. */
 #include "proto/records.h"
-#include "replication/log/log_internal.h"
+#include "replication/log/log_parts.h"
 #include "replication/partition/partition_internal.h"
 
 /* Returns the producer if its transaction from before the deletion is still open. */
 static const struct producer *find_open(const struct log *log, const struct missed_marker *m)
 {
-    const struct producer *of = map_find(&log->producers.by_id, MAP_KEY(m->producer_id));
+    const struct producer *of = map_find(&log_producers(log)->by_id, MAP_KEY(m->producer_id));
     int32_t epoch;
     int64_t end_offset;
     if (of == NULL || of->txn_first_offset < 0)

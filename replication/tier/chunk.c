@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "replication/log/log_internal.h"
+#include "replication/log/log_parts.h"
 
 struct opened {
     const struct fs *fs;

@@ -61,13 +61,11 @@ static int pass_entries(struct walk *w, struct slice entries)
 static int64_t bytes_from(struct log *log, int64_t offset)
 {
     struct batch_header h;
-    int64_t bytes = 0, position;
-    size_t first = log_segment_floor(log, offset);
-    for (size_t i = first + 1; i < log->segments.count; i++)
-        bytes += log->segments.items[i]->size;
-    struct segment *seg = log->segments.items[first];
+    struct log_segments from = log_segments_from(log, offset);
+    struct segment *seg = from.items[0];
+    int64_t position;
     bool found = offset < seg->end_offset && segment_find(seg, offset, &position, &h) > 0;
-    return found ? bytes + seg->size - position : bytes;
+    return from.size_bytes - (found ? position : seg->size);
 }
 
 /* Records that are past retention go also if they were never uploaded. */
@@ -76,12 +74,11 @@ static void pass_segments(struct walk *w)
     mutex_lock(&w->job->r->lock);
     const struct partition *p = job_partition(w->job);
     w->start_offset = MAX(w->start_offset, w->job->head.end_offset);
-    size_t first = p != NULL ? log_segment_floor(p->log, w->start_offset) : 0;
-    w->total_bytes = 0;
-    for (size_t i = first; p != NULL && i < p->log->segments.count; i++)
-        w->total_bytes += p->log->segments.items[i]->size;
-    for (size_t i = first; p != NULL && i + 1 < p->log->segments.count; i++) {
-        const struct segment *seg = p->log->segments.items[i];
+    struct log_segments from =
+        p != NULL ? log_segments_from(p->log, w->start_offset) : (struct log_segments){0};
+    w->total_bytes = from.size_bytes;
+    for (size_t i = 0; i + 1 < from.count; i++) {
+        const struct segment *seg = from.items[i];
         if (!is_past(w, seg->end_offset, segment_newest_ms(seg), seg->size))
             break;
         w->start_offset = MAX(w->start_offset, seg->end_offset);

@@ -245,8 +245,9 @@ static int32_t epochs_add(struct job *job, int64_t end_offset, struct buffer *ep
     buffer_append_slice(epochs, job->index.epochs);
     mutex_lock(&job->r->lock);
     const struct partition *p = job_partition(job);
-    if (p != NULL && !p->log->epochs_unsure) {
-        FOR_EACH (e, p->log->epochs.entries.items, p->log->epochs.entries.count)
+    const struct epochs *own = p != NULL ? log_sure_epochs(p->log) : NULL;
+    if (own != NULL) {
+        FOR_EACH (e, own->entries.items, own->entries.count)
             if (e->start_offset < end_offset)
                 tier_epochs_add(epochs, e->epoch, e->start_offset);
         last = log_epoch_at(p->log, end_offset - 1);

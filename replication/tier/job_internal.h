@@ -1,7 +1,8 @@
 /* What the jobs share. Their functions return 0 or -errno. */
 #pragma once
 
-#include "replication/log/log_internal.h"
+#include "replication/log/log_parts.h"
+#include "replication/log/recovery/log_doubt.h"
 #include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/tier/job.h"

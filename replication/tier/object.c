@@ -64,7 +64,7 @@ static int read_range(struct job *job, const struct footer_builder *b, int64_t e
     mutex_lock(&job->r->lock);
     struct partition *p = job_partition(job);
     enum error_code err = p == NULL ? ERR_NOT_LEADER_OR_FOLLOWER
-                          : p->log->doubted
+                          : log_is_doubted(p->log)
                               ? ERR_KAFKA_STORAGE_ERROR
                               : log_read(p->log, footer_builder_end(b), &limits, read);
     mutex_unlock(&job->r->lock);
@@ -82,9 +82,10 @@ static int add_aborted(struct job *job, struct footer_builder *b)
     const struct partition *p = job_partition(job);
     const struct log *log = p != NULL ? p->log : NULL;
     int err = log == NULL || log_start_offset(log) > b->base_offset ? -ESTALE : 0;
-    for (size_t i = err == 0 ? log_segment_floor(log, b->base_offset) : 0;
-         err == 0 && i < log->segments.count; i++) {
-        const struct txn_index *ix = &log->segments.items[i]->txns;
+    struct log_segments from =
+        err == 0 ? log_segments_from(log, b->base_offset) : (struct log_segments){0};
+    for (size_t i = 0; i < from.count; i++) {
+        const struct txn_index *ix = &from.items[i]->txns;
         FOR_EACH (txn, ix->entries.items, ix->entries.count)
             if (txn->last_offset >= b->base_offset && txn->first_offset < end)
                 vec_push(&b->aborted, *txn);

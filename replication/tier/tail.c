@@ -103,7 +103,7 @@ static int copy_range(struct tails *t, const struct file_range *range, struct pi
 static struct partition *led(struct replica *r, int32_t leader_epoch)
 {
     struct partition *p = r->partition;
-    return p != NULL && partition_role(p) == PARTITION_LEADER && !p->log->doubted &&
+    return p != NULL && partition_role(p) == PARTITION_LEADER && !log_is_doubted(p->log) &&
                    partition_leader_epoch(p) == leader_epoch && partition_watermark_is_known(p)
                ? p
                : NULL;

@@ -16,15 +16,13 @@ struct plan {
 };
 
 /* The end of the closed segments that remote.copy.lag.* does not hold back. */
-static int64_t closed_end(const struct log *log, int64_t from, int64_t end, struct age age)
+static int64_t closed_end(const struct partition *p, int64_t from, int64_t end, struct age age)
 {
-    const struct log_tier_config *c = &log->config.tier;
-    int64_t rest_bytes = 0;
-    size_t first = log_segment_floor(log, from);
-    for (size_t i = first; i < log->segments.count; i++)
-        rest_bytes += log->segments.items[i]->size;
-    for (size_t i = first; i + 1 < log->segments.count; i++) {
-        const struct segment *seg = log->segments.items[i];
+    const struct log_tier_config *c = &p->config.log.tier;
+    struct log_segments rest = log_segments_from(p->log, from);
+    int64_t rest_bytes = rest.size_bytes;
+    for (size_t i = 0; i + 1 < rest.count; i++) {
+        const struct segment *seg = rest.items[i];
         rest_bytes -= seg->size;
         bool goes = c->lag_ms == 0 || (c->lag_bytes >= 0 && rest_bytes >= c->lag_bytes) ||
                     (c->lag_ms > 0 && llabs(age.ms - segment_newest_ms(seg)) >= c->lag_ms);
@@ -46,7 +44,7 @@ static struct plan plan_of(const struct tier_work *work, struct partition *p,
     plan.end = partition_mirror_lasting(p, plan.from, plan.end);
     if (c->copy_disabled || !c->enabled)
         plan.end = plan.from;
-    plan.due_end = closed_end(p->log, plan.from, plan.end, options->age);
+    plan.due_end = closed_end(p, plan.from, plan.end, options->age);
     if (partition_tier_is_first_copy(p))
         plan.due_end =
             MAX(plan.due_end, MIN(plan.end, partition_tier_compaction(p).first_end_offset));

@@ -169,6 +169,8 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_mirror 1798560003990           a sealed source compacts while a marker is not committed
 #   sim_mirror 1798560005316           a crash follows a cut into compacted records
 #   sim_mirror 1798570006712           an epoch without records is followed by a gap
+#   sim_mirror 1798560002509           a failback reopens a transaction that the source never had
+#   sim_mirror 1798580004655           a failback cuts the only batch that is left of a producer
 #   sim_quorum 100086                  a node is sent entries that it has only in its snapshot
 #   sim_quorum 100187                  a message ends before the commit index
 #   sim_quorum 1797508981292           a refusal comes after the follower has the entries
@@ -183,7 +185,8 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_mirror-1798547838336 sim_mirror-1798547838509 sim_mirror-1798547842455
              sim_mirror-1798547844488 sim_mirror-1798560001369 sim_mirror-1798560001370
              sim_mirror-1798560002605 sim_mirror-1798560000127 sim_mirror-1798560001196
-             sim_mirror-1798560003990 sim_mirror-1798560005316 sim_mirror-1798570006712)
+             sim_mirror-1798560003990 sim_mirror-1798560005316 sim_mirror-1798570006712
+             sim_mirror-1798560002509 sim_mirror-1798580004655)
   string(REPLACE "-" ";" both ${pair})
   list(GET both 0 program)
   list(GET both 1 seed)
@@ -199,9 +202,6 @@ function(known_to_fail program seed reason)
   set_tests_properties(${program}_known_to_fail_${seed} PROPERTIES LABELS sim TIMEOUT 120
                        PASS_REGULAR_EXPRESSION "seed ${seed} failed: t=[0-9]+ ms: ${reason}\n")
 endfunction()
-# docs/two-sites.md names the two limits of a failback's cut.
-known_to_fail(sim_mirror 1798560002509 "replica A0 differs in the end: it has an open transaction")
-known_to_fail(sim_mirror 1798580004655 "A1 has taken a new batch for a duplicate")
 
 # The simulation must find each mutant; the arguments are mutant-seed pairs. The seed is tried
 # first. After a code change it may miss, so others are tried then (tests/sim/mutants prints them).
@@ -229,7 +229,7 @@ finds_mutants(sim_txn 12-2 19-532 39-1 44-1 60-116 61-8 70-74)
 finds_mutants(sim_compaction 80-1 81-45 82-128 83-2474 84-158)
 finds_mutants(sim_tier 140-1 141-1 142-1 143-1 144-32 145-67 146-28 147-1 148-1 149-9
               170-3 171-117)
-finds_mutants(sim_mirror 100-1 101-1 102-1 103-1 104-28 105-1 106-1 107-74 108-225 109-1 110-2)
+finds_mutants(sim_mirror 100-1 101-1 102-1 103-1 104-28 105-1 106-1 108-225 109-1 110-2)
 finds_mutants(sim_sites 111-1 112-3 113-1 114-4 115-26 116-1 117-1 118-1)
 finds_mutants(sim_groups 20-1 30-4 40-3)
 finds_mutants(sim_quorum 14-16 24-17 25-4 45-1 46-6 47-79 62-14 63-8 64-3)

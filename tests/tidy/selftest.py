@@ -92,6 +92,8 @@ CASES = [ # check, findings, files
      {"proto/a.c": c("struct s {\n    atomic_int i;\n};\nint f(void) { return a[s->i]; }")}),
     ("includes", 1, {"broker/core/requests/a.c": c('#include "broker/features/new/a.h"'),
                      "broker/features/new/a.h": c('#include "broker/core/net/net.h"')}),
+    ("cuts", 1, {"replication/a.c": c("int e = log_truncate(log, 0, 0);")}),
+    ("cuts", 0, {"replication/partition/cut.c": c("int e = log_truncate(log, 0, 0);")}),
     ("subsystems", 1, {"broker/node.c": c('#include "broker/features/new/a.h"')}),
     ("subsystems", 1, {"broker/node.h": c("struct uploader *u;")}),
     ("subsystems", 1, {"broker/observe/why/a.c": c("bool b = topic_is_tiered(t);")}),

@@ -36,6 +36,8 @@ MAY_INCLUDE = {
 }
 # What runs on a node, or on its files, may include the server.
 ON_A_NODE = re.compile(r"cli/(main\.c|node/)")
+# These decide about a log, and leave its fields to replication/log/.
+LOG_DECIDERS = ("replication/partition/", "replication/tier/")
 # Single headers that a folder may include as well: the client reads the same kinds of files and
 # ACLs as the server.
 ALSO = {"cli": {"broker/core/access/client_settings.h", "broker/core/access/sasl/jaas_file.h",
@@ -221,6 +223,20 @@ def includes(tree):
                     yield path, number, f'"{name}" is no file of this tree'
             if top in SOURCE_FOLDERS and name.endswith("_internal.h") and first != top:
                 yield path, number, f'"{name}" is for {first}/ alone'
+            if name == "replication/log/log_internal.h" and path.startswith(LOG_DECIDERS):
+                yield path, number, f'"{name}" is closed to this folder; use log_parts.h'
+
+
+@check
+def cuts(tree):
+    """Only cut.c removes records from the end of a replica's log."""
+    for top in SOURCE_FOLDERS:
+        for path in tree.c_files(top):
+            if path.startswith("replication/log/") or path == "replication/partition/cut.c":
+                continue
+            for number, line in tree.code(path):
+                if re.search(r"\blog_(truncate|truncate_fully|tail_begin|set_aside)\(", line):
+                    yield path, number, "call partition_cut() instead"
 
 
 @check

@@ -112,12 +112,10 @@ static void truncation_start(struct lane *p, const struct fetcher_key *key, stru
     struct truncation *t = mem_alloc(sizeof(*t));
     *t = (struct truncation){
         .lane = p, .key = *key, .replica = replica, .answer = *answer, .purges = purges};
-    /* Many partitions may wait here, so each keeps only one batch. */
-    struct slice rest = answer->records, kept;
-    struct batch_header h;
-    if (answer->error_code != ERR_NONE || batch_next(&rest, &kept, &h) <= 0)
-        kept = answer->records;
-    buffer_append_slice(&t->records, kept);
+    /* Many partitions may wait here, so each keeps only the batches that it needs. */
+    buffer_append_slice(&t->records, answer->error_code == ERR_NONE
+                                         ? replica_records_to_cut(replica, answer->records)
+                                         : answer->records);
     t->answer.records = buffer_slice(&t->records);
     replica_mark_truncating(replica, true);
     work_queue_run(work_queue_for(p->fetchers->parts.net->offload, replica_dir(replica)),

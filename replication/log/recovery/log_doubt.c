@@ -2,12 +2,9 @@
 #include "replication/log/recovery/log_doubt.h"
 
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "proto/base/logging.h"
 #include "replication/log/log_internal.h"
-
-#define GAP_CONFIRMED_MS 3000
 
 bool log_take_suspicion(struct log *log)
 {
@@ -66,10 +63,10 @@ int log_note_unsure_epochs(struct log *log)
     return log->epochs_unsure ? put_note(log, LOG_MIXED_EPOCHS_FILE, &log->has_mixed_epochs) : 0;
 }
 
-enum error_code log_refuse_gap(struct log *log, struct slice *records, int64_t now_ms)
+enum error_code log_refuse_gap(struct log *log, struct slice *records, int64_t end_offset_max)
 {
     struct slice batch, rest = *records;
-    struct batch_header h;
+    struct batch_header h, next;
     int64_t expected = log_end_offset(log);
     size_t size = 0;
     if (log->config.compact_enabled || log->has_gaps || log->cleaned_offset > 0)
@@ -80,18 +77,22 @@ enum error_code log_refuse_gap(struct log *log, struct slice *records, int64_t n
         if (h.base_offset > expected)
             break;
     }
-    if (size == 0 && log->gap.end_offset != h.base_offset) {
-        log->gap = (struct log_gap){h.base_offset, now_ms};
-        LOG_WARN("refused a gap from the leader",
-                 "dir=%s offset=%" PRId64 " next_offset=%" PRId64
-                 " next=\"it is accepted if it stays after the leader has checked its log\"",
-                 log->dir, expected, h.base_offset);
-    }
-    if (size == 0 && llabs(now_ms - log->gap.refused_ms) >= GAP_CONFIRMED_MS) {
+    int64_t span = (int64_t)h.last_offset_delta + 1;
+    bool fits = batch_header_decode(rest, &next) == 0
+                    ? next.base_offset >= h.base_offset && next.base_offset - h.base_offset >= span
+                    : size == 0 && h.base_offset <= end_offset_max - MAX(span, (int64_t)0);
+    if (fits) {
         LOG_WARN("accepted a gap from the leader, the topic was compacted or has lost records",
                  "dir=%s offset=%" PRId64 " next_offset=%" PRId64, log->dir, expected,
                  h.base_offset);
         return ERR_NONE;
+    }
+    if (size == 0 && log->refused_gap_end != h.base_offset) {
+        log->refused_gap_end = h.base_offset;
+        LOG_WARN("refused a gap from the leader",
+                 "dir=%s offset=%" PRId64 " next_offset=%" PRId64
+                 " next=\"it is accepted if it stays after the leader has checked its log\"",
+                 log->dir, expected, h.base_offset);
     }
     records->size = size;
     return size > 0 ? ERR_NONE : ERR_CORRUPT_MESSAGE;

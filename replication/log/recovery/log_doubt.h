@@ -25,7 +25,11 @@ void log_forget_loss(struct log *log);
 void log_doubt_offset(struct log *log, int64_t offset);
 
 /* Shortens a leader's answer to what comes before a gap, if this log was never compacted. The topic
- * may have been compacted before this replica was made. So a gap is accepted if the leader still
- * sends it after it had time to check its batches.
+ * may have been compacted before this replica was made, or a batch's offset may be damaged, which
+ * no checksum covers. A damaged batch would reach into the next one, or beyond the leader's end. So
+ * a gap is accepted if the next batch is in the answer and fits. Otherwise the answer must begin
+ * with the gap, because a leader checks the batch at which it begins to read, and the batch must
+ * end at or below end_offset_max.
  *   ERR_CORRUPT_MESSAGE  the answer begins with a gap that is not accepted */
-enum error_code log_refuse_gap(struct log *log, struct slice *records, int64_t now_ms) MUST_CHECK;
+enum error_code log_refuse_gap(struct log *log, struct slice *records,
+                               int64_t end_offset_max) MUST_CHECK;

@@ -251,6 +251,32 @@ def test_a_copy_that_the_source_has_passed_keeps_its_records_and_names_the_loss(
     here.run("cluster", "verify", "lost")
 
 
+def test_a_follower_that_missed_a_lost_range_gets_its_leaders_batches(here, source):
+    def lose(end, then):
+        here.mirror("pause", "missed")
+        then()
+        until(lambda: delete_below(source, "missed", end) == 0)
+        here.mirror("resume", "missed")
+        here.await_sentence("missed", f" to {end - 1} of topic missed")
+        write(source, "missed", "later")
+        until(lambda: offset(here, "missed", LAST, isolation=1) == end + 1)
+    source.create("missed")
+    producers = [source.transactional(f"missed-{index}") for index in range(2)]
+    for producer in producers:
+        begin(producer, "missed", "open")
+    here.begin("missed", "--keep-longer")
+    await_copy(here, "missed")
+    away = here.cluster.leader("missed") % 3 + 1
+    here.cluster.stop(away)
+    # One lost offset has no room for two markers, so the committed batch before it goes, too.
+    lose(3, lambda: producers[0].commit_transaction(60))
+    lose(6, lambda: write(source, "missed", "a", "b"))
+    here.cluster.start(away)
+    here.cluster.await_isr("missed", 3)
+    here.run("cluster", "verify", "missed")
+    producers[1].abort_transaction(60)
+
+
 def test_a_compacted_topic_is_copied_anew_if_tombstones_may_be_gone(here, source):
     def keys(side):
         return [(r[1], r[2]) for it in batches(side, "compact") for r in it.records()]

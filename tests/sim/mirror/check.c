@@ -294,6 +294,15 @@ static bool has_batches(const struct batches *copy, const struct batches *source
     return true;
 }
 
+/* Also where the source has deleted the records, and a mirror has filled the offsets. */
+static bool is_like_its_leader(struct cluster *c, const struct batches *copy)
+{
+    struct batches leader = batches_of(c->nodes[leader_of(c)].partition);
+    bool like = has_batches(copy, &leader, log_start_offset(copy->log));
+    vec_deinit(&leader.list);
+    return like;
+}
+
 const char *difference(struct world *w, struct cluster *c, int n)
 {
     struct partition *leader = w->active->nodes[leader_of(w->active)].partition;
@@ -313,6 +322,8 @@ const char *difference(struct world *w, struct cluster *c, int n)
         what = "a key has another value";
     else if (!w->compacts && !has_batches(&copy, &source, MAX(start, w->deleted_offset)))
         what = "it lacks a batch, or has another one";
+    else if (!w->compacts && !is_like_its_leader(c, &copy))
+        what = "it has another batch than its leader";
     else if (!w->keeps_longer && topic_mirror_partition(topic_of(c), 0).lost_end_offset == 0 &&
              log_start_offset(copy.log) < start)
         what = "it has deleted records";

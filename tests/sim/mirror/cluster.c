@@ -78,7 +78,7 @@ static void node_open(struct cluster *c, int n)
     if (log == NULL)
         return;
     node_expect(c, n, log_restore(log, 0, node->cleaned_offset), "restores its log");
-    node->partition = partition_new(n, SLICE("t"), TOPIC_ID, 0, &config, log, 0);
+    node->partition = partition_new(n, SLICE("t"), TOPIC_ID, 0, &config, log, node->high_watermark);
     node_flush(c, n);
 }
 

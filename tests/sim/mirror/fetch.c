@@ -21,6 +21,7 @@ static void serve(struct cluster *c, int leader, enum partition_read_upto upto, 
         range->release(range->owner);
     }
     f->flies = true;
+    f->stable_offset = read.last_stable_offset;
     f->purges = read.log.purges;
     f->answer = (struct fetched){.error_code = err,
                                  .leader_epoch = f->fetch.leader_epoch,
@@ -64,6 +65,7 @@ static void follower_take(struct cluster *c, int n)
     struct partition *p = c->nodes[n].partition;
     struct flight *f = &c->nodes[n].follows;
     struct partition_effects fx = {0};
+    int64_t end = log_end_offset(partition_log(p));
     f->flies = false;
     enum error_code err = purges_follow(p, &f->answer, f->purges, &fx);
     if (err == ERR_NONE && !fx.cut)
@@ -71,8 +73,8 @@ static void follower_take(struct cluster *c, int n)
     if (f->answer.error_code == ERR_NONE && partition_role(p) == PARTITION_FOLLOWER)
         node_expect(c, n, err, "appends as a follower");
     if (fx.cut)
-        trace(c->w, "%c%d truncates from %lld to %lld", c->name, n,
-              (long long)f->fetch.fetch_offset, (long long)log_end_offset(partition_log(p)));
+        trace(c->w, "%c%d truncates from %lld to %lld", c->name, n, (long long)end,
+              (long long)log_end_offset(partition_log(p)));
     if (fx.cut && err == ERR_NONE)
         check_truncation(c, n);
 }
@@ -155,6 +157,8 @@ static void mirror_take(struct cluster *c, int n)
     if (err == ERR_NONE && at.offset > end &&
         (batch_header_decode(f->answer.records, &first) != 0 || first.base_offset > end))
         check_gap(c, n, end);
+    if (err == ERR_NONE && need.kind == NEED_NOTHING)
+        partition_mirror_stable(p, &f->answer, f->stable_offset, &need);
     if (need.kind == NEED_START)
         partition_mirror_started(p, at, f->answer.log_start_offset, &need);
     need_serve(c, n, need);

@@ -264,6 +264,8 @@ static void node_step(struct world *w, struct cluster *c, int n)
         node_flush(c, n);
     if (w->compacts && draw(w, 20) == 0)
         node_compact(c, n);
+    if (w->now_ms % 2000 == 0 || partition_high_watermark(node->partition) < node->high_watermark)
+        node->high_watermark = partition_high_watermark(node->partition);
     partition_tick(node->partition, w->now_ms, &fx);
     node_react(c, n, &fx);
     if (disk_stopped(node->disk))

@@ -39,6 +39,7 @@ struct flight {
     bool flies;
     struct follower_fetch fetch;
     struct fetched answer;
+    int64_t stable_offset;
     struct log_purges purges;
     struct buffer bytes;
 };
@@ -49,6 +50,7 @@ struct node {
     struct partition *partition; /* NULL: it is down */
     struct image *img;           /* whose roles it has taken over */
     int64_t broker_epoch, cleaned_offset, back_ms;
+    int64_t high_watermark; /* as in its checkpoint */
     struct flight follows, mirrors;
 };
 

@@ -69,26 +69,32 @@ static enum mirror_need_kind source_answers(struct partition *p, struct slice re
     return need.kind;
 }
 
+/* Two records of a producer; -1: of none. */
+static void source_sends(struct partition *p, int64_t offset, int64_t id, int32_t sequence,
+                         bool transactional)
+{
+    struct batch_builder b;
+    struct buffer batch = {0};
+    batch_builder_init(&b);
+    b.header.attributes |= transactional ? BATCH_TRANSACTIONAL : 0;
+    b.header.producer_id = id;
+    b.header.producer_epoch = id >= 0 ? 0 : -1;
+    b.header.base_sequence = id >= 0 ? sequence : -1;
+    for (int i = 0; i < 2; i++)
+        batch_builder_append(&b, 1, SLICE_NULL, SLICE("v"), SLICE_NULL, 0);
+    assert_int_equal(batch_builder_finish(&b, CODEC_NONE, 0, &batch), 0);
+    batch_set_offset_and_epoch(batch.data, offset, 0);
+    assert_int_equal(log_append_as_follower(p->log, buffer_slice(&batch), 1), ERR_NONE);
+    batch_builder_deinit(&b);
+    buffer_deinit(&batch);
+}
+
 /* Three transactions are open, with two records each. */
 static struct partition *leader_with_transactions(void)
 {
     struct partition *p = leader_open(3);
-    for (int64_t id = 0; id < 3; id++) {
-        struct batch_builder b;
-        struct buffer batch = {0};
-        batch_builder_init(&b);
-        b.header.attributes |= BATCH_TRANSACTIONAL;
-        b.header.producer_id = id;
-        b.header.producer_epoch = 0;
-        b.header.base_sequence = 0;
-        for (int i = 0; i < 2; i++)
-            batch_builder_append(&b, 1, SLICE_NULL, SLICE("v"), SLICE_NULL, 0);
-        assert_int_equal(batch_builder_finish(&b, CODEC_NONE, 0, &batch), 0);
-        batch_set_offset_and_epoch(batch.data, 2 * id, 0);
-        source_answers(p, buffer_slice(&batch));
-        batch_builder_deinit(&b);
-        buffer_deinit(&batch);
-    }
+    for (int64_t id = 0; id < 3; id++)
+        source_sends(p, 2 * id, id, 0, true);
     return p;
 }
 
@@ -128,53 +134,205 @@ static void a_smaller_loss_takes_the_last_batch_with_it(void **state)
     partition_free(p);
 }
 
-/* Returns where a follower with six records ends after it was sent the marker of a lost range. */
-static int64_t end_after_marker(bool eligible, int64_t high_watermark)
+/* A leader and its follower have the same log of a source. The follower then misses all
+ * metadata. */
+struct pair {
+    struct partition *leader, *follower;
+};
+
+static struct pair pair_open(int leader_end, int follower_end, int64_t follower_watermark)
 {
-    struct partition *p = leader_with_transactions();
+    struct partition_config c = {.log = log_config_default(), .write_caching = true};
+    struct log *log;
+    char dir[FS_PATH_MAX];
+    struct pair pair = {.leader = leader_open(3)};
+    snprintf(dir, sizeof(dir), "%s/follower", test_folder);
+    assert_int_equal(log_open(dir, &faults.fs, &c.log, UUID_ZERO, false, 0, 1, &log), ERR_NONE);
+    pair.follower = partition_new(2, SLICE("t"), UUID_ZERO, 0, &c, log, 0);
+    for (int offset = 0; offset < leader_end; offset += 2)
+        source_sends(pair.leader, offset, offset < 6 ? offset / 2 : -1, 0, offset < 6);
+    for (int offset = 0; offset < follower_end; offset += 2)
+        source_sends(pair.follower, offset, offset < 6 ? offset / 2 : -1, 0, offset < 6);
+    pair.follower->high_watermark = follower_watermark;
+    return pair;
+}
+
+static void batches_of(struct partition *p, int64_t offset, int32_t epoch, int32_t bytes_max,
+                       struct partition_read *read, struct buffer *out)
+{
+    assert_int_equal(partition_read(p, offset, epoch, READ_TO_LOG_END, bytes_max, true, read), 0);
+    struct file_range *range = &read->log.range;
+    if (range->size == 0)
+        return;
+    size_t size = (size_t)range->size;
+    assert_int_equal(pread(range->fd, buffer_reserve(out, size), size, range->position), size);
+    out->size += size;
+    range->release(range->owner);
+}
+
+static int remove_stray(void *arg, const char *name)
+{
+    char path[FS_PATH_MAX];
+    snprintf(path, sizeof(path), "%s/%s", test_folder, name);
+    if (strstr(name, "-stray") == NULL)
+        return 0;
+    ++*(int *)arg;
+    return log_remove_folder(&fs_real, path);
+}
+
+/* Lets the follower fetch until it has the leader's log. Returns the lowest end that it had. */
+static int64_t pair_converges(struct pair pair, int32_t bytes_max)
+{
+    struct partition_state s = pair.leader->state;
+    struct partition_read read;
+    struct buffer ours = {0}, theirs = {0};
+    int64_t end = log_end_offset(pair.follower->log), lowest = end, offset;
+    int count = 0;
+    s.mirror.lost_offset = 100; /* the metadata names only a later range */
+    s.mirror.lost_end_offset = 110;
+    assert_int_equal(partition_apply(pair.follower, &s, 1, &(struct partition_effects){0}), 0);
+    for (int i = 0; i < 40; i++) {
+        struct fetched answer = {0};
+        struct buffer bytes = {0};
+        int32_t epoch;
+        assert_true(partition_fetch_position(pair.follower, &offset, &epoch, &answer.leader_epoch));
+        batches_of(pair.leader, offset, epoch, bytes_max, &read, &bytes);
+        answer.records = buffer_slice(&bytes);
+        answer.diverging_epoch = read.diverging_epoch;
+        answer.diverging_end_offset = read.diverging_end_offset;
+        assert_int_equal(
+            partition_fetched(pair.follower, &answer, 1, &(struct partition_effects){0}), 0);
+        lowest = MIN(lowest, log_end_offset(pair.follower->log));
+        buffer_deinit(&bytes);
+    }
+    assert_int_equal(offset, log_end_offset(pair.leader->log));
+    batches_of(pair.follower, 0, -1, INT32_MAX, &read, &ours);
+    batches_of(pair.leader, 0, -1, INT32_MAX, &read, &theirs);
+    assert_true(slice_equal(buffer_slice(&ours), buffer_slice(&theirs)));
+    buffer_deinit(&ours);
+    buffer_deinit(&theirs);
+    assert_int_equal(log_delete(partition_take_log(pair.follower)), 0);
+    assert_int_equal(fs_real.list(NULL, test_folder, remove_stray, &count), 0);
+    assert_int_equal(log_delete(partition_take_log(pair.leader)), 0);
+    assert_int_equal(count > 0, lowest < MIN(end, offset));
+    partition_free(pair.follower);
+    partition_free(pair.leader);
+    return lowest;
+}
+
+/* The leader fills [6, 12), the last three offsets with markers, and copies on to 16. */
+static void a_follower_that_missed_a_lost_range_gives_up_only_what_differs(void **state)
+{
+    (void)state;
+    for (int i = 0; i < 7 * 4 * 2; i++) {
+        int end = 6 + i % 7 * 2;
+        struct pair pair = pair_open(6, end, i / 7 % 4 * 2);
+        lose(pair.leader, 6, 12);
+        assert_int_equal(source_answers(pair.leader, SLICE("")), NEED_NOTHING);
+        source_sends(pair.leader, 12, -1, 0, false);
+        source_sends(pair.leader, 14, -1, 0, false);
+        assert_int_equal(pair_converges(pair, i < 28 ? 1 : INT32_MAX), 6);
+    }
+}
+
+static void a_follower_finds_committed_batches_that_made_room_for_markers(void **state)
+{
+    (void)state;
+    for (int watermark = 0; watermark <= 6; watermark += 2) {
+        struct pair pair = pair_open(4, 6, watermark);
+        lose(pair.leader, 4, 8);
+        assert_int_equal(source_answers(pair.leader, SLICE("")), NEED_NOTHING);
+        assert_int_equal(pair_converges(pair, 1), 4);
+    }
+}
+
+static void a_follower_with_an_equal_log_cuts_nothing(void **state)
+{
+    (void)state;
+    assert_int_equal(pair_converges(pair_open(10, 8, 0), 1), 8);
+}
+
+static void a_stale_follower_empties_its_log_before_it_tells_a_position(void **state)
+{
+    (void)state;
+    struct pair pair = pair_open(10, 8, 0);
+    struct partition_state s = pair.leader->state;
     struct partition_effects fx = {0};
-    struct partition_state s = {
-        .leader = 2,
-        .leader_epoch = 2,
-        .partition_epoch = 2,
-        .replicas = {1, 2, 3},
-        .replicas_count = 3,
-        .isr = {2},
-        .isr_count = 1,
-        .eligible = eligible,
-        .mirror = {WRITERS_SOURCE, .lost_offset = 20, .lost_end_offset = 30}};
-    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
-    struct fetched answer = {
-        .leader_epoch = 2, .high_watermark = high_watermark, .diverging_epoch = -1};
-    assert_int_equal(partition_fetched(p, &answer, 1, &fx), ERR_NONE);
-    struct buffer marker = {0};
-    batch_build_control(&marker, 0, 0, &(struct control_record){CONTROL_ABORT, 0},
-                        BATCH_NO_TIMESTAMP);
-    batch_set_offset_and_epoch(marker.data, 6, 0);
-    answer.records = buffer_slice(&marker);
-    assert_int_equal(partition_fetched(p, &answer, 1, &fx), ERR_NONE);
-    int64_t end = log_end_offset(partition_log(p));
-    buffer_deinit(&marker);
+    struct partition_read read;
+    struct fetched answer = {0};
+    int64_t offset;
+    int32_t epoch;
+    s.isr_count = 1;
+    assert_int_equal(purges_store(pair.leader, 20), ERR_NONE); /* it copies the source anew */
+    assert_int_equal(partition_apply(pair.follower, &s, 1, &fx), ERR_NONE);
+    assert_true(partition_fetch_position(pair.follower, &offset, &epoch, &answer.leader_epoch));
+    batches_of(pair.leader, offset, epoch, 1, &read, NULL);
+    answer.diverging_epoch = read.diverging_epoch;
+    assert_int_equal(purges_follow(pair.follower, &answer, read.log.purges, &fx), ERR_NONE);
+    assert_int_equal(log_end_offset(pair.follower->log), 0);
+    assert_int_equal(pair_converges(pair, 1), 0);
+}
+
+/* A follower of an older release fetches from its end at once, and may send that fetch twice. */
+static void a_follower_that_was_told_to_cut_proves_nothing_by_the_same_fetch(void **state)
+{
+    (void)state;
+    struct partition *p = leader_with_transactions();
+    struct follower_fetch f = {
+        .replica = 2, .leader_epoch = partition_leader_epoch(p), .fetch_offset = 8};
+    assert_int_equal(partition_follower_fetched(p, &f, 1, &(struct partition_effects){0}), 0);
+    source_sends(p, 6, -1, 0, false);
+    assert_int_equal(partition_follower_fetched(p, &f, 1, &(struct partition_effects){0}), 0);
+    assert_int_equal(isr_find_follower(p, 2)->end_offset, -1);
     partition_free(p);
-    return end;
 }
 
-static void an_eligible_follower_keeps_its_last_batch_before_a_lost_range(void **state)
+static const struct partition_mirroring FAILS_BACK = {
+    .writers = WRITERS_SOURCE, .cuts = true, .keeps_longer = true, .own_epoch = 8, .end_offset = 6};
+
+/* The transaction at offset 0 lost its marker by the failback. The source begins at 6. */
+static void a_reopened_transaction_that_the_source_never_had_is_aborted(void **state)
 {
     (void)state;
-    assert_int_equal(end_after_marker(true, 4), 7);
+    struct partition *p = leader_open(3);
+    struct fetched answer = {.high_watermark = 6, .log_start_offset = 4, .diverging_epoch = -1};
+    struct mirror_need need = {0};
+    for (int offset = 0; offset < 8; offset += 2)
+        source_sends(p, offset, offset == 0 ? 1 : -1, 0, offset == 0);
+    lead(p, 3, FAILS_BACK);
+    partition_mirror_stable(p, &answer, 4, &need); /* the source may still end it */
+    assert_int_equal(need.kind, NEED_NOTHING);
+    answer.log_start_offset = 6;
+    partition_mirror_stable(p, &answer, 6, &need);
+    assert_true(need.kind == NEED_CUT && need.offset == 4);
+    struct partition_mirroring m = FAILS_BACK;
+    lead(p, 3, m);
+    m.lost_offset = 4;
+    m.lost_end_offset = 6;
+    lead(p, 3, m);
+    assert_int_equal(source_answers(p, SLICE("")), NEED_NOTHING);
+    assert_int_equal(log_last_stable_offset(p->log, 6), 6);
+    assert_int_equal(log_start_offset(p->log), 0);
+    partition_free(p);
 }
 
-static void a_follower_keeps_a_committed_batch_before_a_lost_range(void **state)
+/* Compaction has removed the producer's batch at offset 2, because it has a later one at 6. */
+static void a_cut_that_takes_a_producers_last_sequence_empties_a_compacted_log(void **state)
 {
     (void)state;
-    assert_int_equal(end_after_marker(false, 6), 7);
-}
-
-static void another_follower_fetches_its_last_batch_again_before_a_lost_range(void **state)
-{
-    (void)state;
-    assert_int_equal(end_after_marker(false, 4), 4);
+    for (int compacted = 0; compacted < 2; compacted++) {
+        struct partition *p = leader_open(3);
+        source_sends(p, 0, 1, 0, false);
+        if (!compacted)
+            source_sends(p, 2, 1, 2, false);
+        source_sends(p, 4, -1, 0, false);
+        source_sends(p, 6, 1, 4, false);
+        assert_int_equal(log_restore(p->log, 0, 4), ERR_NONE);
+        lead(p, 3, FAILS_BACK);
+        assert_int_equal(log_end_offset(p->log), compacted ? 0 : 6);
+        assert_int_equal(log_delete(partition_take_log(p)), 0);
+        partition_free(p);
+    }
 }
 
 static void own_records_in_a_lost_range_stay(void **state)
@@ -259,9 +417,13 @@ int main(void)
         LOG_TEST(a_new_start_is_committed_when_all_that_may_lead_have_it),
         LOG_TEST(a_loss_with_an_offset_for_each_marker_cuts_nothing),
         LOG_TEST(a_smaller_loss_takes_the_last_batch_with_it),
-        LOG_TEST(an_eligible_follower_keeps_its_last_batch_before_a_lost_range),
-        LOG_TEST(a_follower_keeps_a_committed_batch_before_a_lost_range),
-        LOG_TEST(another_follower_fetches_its_last_batch_again_before_a_lost_range),
+        LOG_TEST(a_follower_that_missed_a_lost_range_gives_up_only_what_differs),
+        LOG_TEST(a_follower_finds_committed_batches_that_made_room_for_markers),
+        LOG_TEST(a_follower_with_an_equal_log_cuts_nothing),
+        LOG_TEST(a_stale_follower_empties_its_log_before_it_tells_a_position),
+        LOG_TEST(a_follower_that_was_told_to_cut_proves_nothing_by_the_same_fetch),
+        LOG_TEST(a_reopened_transaction_that_the_source_never_had_is_aborted),
+        LOG_TEST(a_cut_that_takes_a_producers_last_sequence_empties_a_compacted_log),
         LOG_TEST(own_records_in_a_lost_range_stay),
         LOG_TEST(a_source_tells_where_an_epoch_before_all_of_its_own_ended),
         FAIL_ONCE_TEST(a_cut_into_compacted_records_empties_the_log_despite_a_crash),

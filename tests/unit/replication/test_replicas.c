@@ -193,6 +193,11 @@ static void an_answer_tells_beforehand_that_it_may_cut_the_log(void **state)
     answer.records = buffer_slice(&next);
     assert_false(replica_may_be_cut(r, &answer, none));
     assert_true(replica_may_be_cut(r, &answer, ahead));
+    assert_int_equal(replica_follow_purges(r, &answer, ahead, &emptied),
+                     ERR_OPERATION_NOT_ATTEMPTED);
+    struct partition_state outside = led_by(2, 2, 3, 1);
+    outside.isr[0] = 2;
+    assert_int_equal(apply(rs, outside), ERR_NONE);
     assert_int_equal(replica_follow_purges(r, &answer, ahead, &emptied), ERR_NONE);
     assert_true(emptied);
     assert_false(replica_may_be_cut(r, &answer, ahead)); /* the copy goes on */

@@ -22,6 +22,7 @@
 struct taking {
     struct mirror_position at;
     struct fetched answer;
+    int64_t stable_offset; /* of the source */
     struct mirror_need need;
 };
 
@@ -43,7 +44,10 @@ static void session_say(struct source_session *l, const char *why)
 static enum error_code take_step(void *arg, struct partition *p, struct partition_effects *fx)
 {
     struct taking *t = arg;
-    return partition_mirrored(p, t->at, &t->answer, clock_wall_ms(), &t->need, fx);
+    enum error_code err = partition_mirrored(p, t->at, &t->answer, clock_wall_ms(), &t->need, fx);
+    if (err == ERR_NONE && t->need.kind == NEED_NOTHING)
+        partition_mirror_stable(p, &t->answer, t->stable_offset, &t->need);
+    return err;
 }
 
 static void refused(struct copy *c, enum error_code err) ON(NET)
@@ -101,6 +105,7 @@ static void partition_take(struct source_session *l, struct copy *c,
     ON(NET)
 {
     struct taking t = {.at = c->at,
+                       .stable_offset = r->last_stable_offset,
                        .answer = {.error_code = (enum error_code)r->error_code,
                                   .leader_epoch = c->source_epoch,
                                   .records = r->records.bytes,

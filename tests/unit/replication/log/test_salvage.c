@@ -172,29 +172,36 @@ static void only_a_folder_from_kafka_may_have_gaps_between_segments(void **state
     log_close(reopen(&config, true, END));
 }
 
-/* Sends a follower what it lacks of two batches with a gap between them. Returns its end. */
-static int64_t offer_gap(struct log *log, int64_t now_ms)
+/* Sends a follower what it lacks of two batches with a gap between them, and a third one at
+ * next_offset unless that is 0. Returns its end. */
+static int64_t offer_gap(struct log *log, int64_t next_offset, int64_t end_offset_max)
 {
     struct buffer bytes = {0};
     if (log_end_offset(log) == 0)
         build_batch(&bytes, (struct batch_spec){.records = 2});
     build_batch(&bytes, (struct batch_spec){.records = 2, .base_offset = 10});
+    if (next_offset > 0)
+        build_batch(&bytes, (struct batch_spec){.records = 2, .base_offset = next_offset});
     struct slice records = buffer_slice(&bytes);
-    if (log_refuse_gap(log, &records, now_ms) == ERR_NONE)
-        assert_int_equal(log_append_as_follower(log, records, now_ms), ERR_NONE);
+    if (log_refuse_gap(log, &records, end_offset_max) == ERR_NONE)
+        assert_int_equal(log_append_as_follower(log, records, 1000), ERR_NONE);
     buffer_deinit(&bytes);
     return log_end_offset(log);
 }
 
-static void a_follower_takes_a_gap_only_after_the_leader_could_check_it(void **state)
+static void a_follower_takes_a_gap_only_if_the_batch_after_it_fits(void **state)
 {
     (void)state;
     config = small_segments();
     struct log *log = open_new(&config);
-    assert_int_equal(offer_gap(log, 1000), 2);
-    assert_int_equal(offer_gap(log, 1000), 2);
-    assert_int_equal(offer_gap(log, 3999), 2);
-    assert_int_equal(offer_gap(log, 4000), 12);
+    assert_int_equal(offer_gap(log, 12, 0), 14);
+    assert_int_equal(log_delete(log), 0);
+    log = open_new(&config);
+    assert_int_equal(offer_gap(log, 0, 12), 2); /* the leader has not begun to read there */
+    assert_int_equal(offer_gap(log, 0, 11), 2);
+    assert_int_equal(offer_gap(log, 4, 100), 2);
+    assert_int_equal(offer_gap(log, 11, 100), 2);
+    assert_int_equal(offer_gap(log, 0, 12), 12);
     log_close(log);
     log = reopen(&config, false, 0); /* it is no damage to the last batch's offset */
     assert_int_equal(log_end_offset(log), 12);
@@ -202,7 +209,7 @@ static void a_follower_takes_a_gap_only_after_the_leader_could_check_it(void **s
     assert_int_equal(log_remove_folder(&fs_real, test_folder), 0);
     config.compact_enabled = true;
     log = open_new(&config);
-    assert_int_equal(offer_gap(log, 1000), 12);
+    assert_int_equal(offer_gap(log, 0, 0), 12);
     log_close(log);
 }
 
@@ -214,7 +221,7 @@ int main(void)
         LOG_TEST(without_a_recovery_point_later_segments_are_set_aside),
         LOG_TEST(salvage_opens_what_peek_tells_and_keeps_the_rest),
         LOG_TEST(only_a_folder_from_kafka_may_have_gaps_between_segments),
-        LOG_TEST(a_follower_takes_a_gap_only_after_the_leader_could_check_it),
+        LOG_TEST(a_follower_takes_a_gap_only_if_the_batch_after_it_fits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

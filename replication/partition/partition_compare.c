@@ -1,0 +1,172 @@
+/* See partition_compare.h. */
+#include "replication/partition/partition_compare.h"
+
+#include "proto/records.h"
+#include "replication/log/log_parts.h"
+#include "replication/partition/cut.h"
+#include "replication/partition/partition_internal.h"
+
+/* A mirror takes no higher offset from its source. */
+#define BEYOND_ALL_LOGS (INT64_MAX / 4 * 3)
+
+static int64_t next_offset(const struct partition *p)
+{
+    return MAX(p->compare.offset, log_start_offset(p->log));
+}
+
+void compare_begin(struct partition *p)
+{
+    p->compare = (struct partition_compare){COMPARE_DONE, p->high_watermark - 1};
+    if (!partition_is_mirrored(p) && p->state.mirror.own_epoch == 0)
+        return;
+    if (partition_is_mirrored(p) ||
+        log_epoch_at(p->log, next_offset(p)) < p->state.mirror.own_epoch)
+        p->compare.step = COMPARE_EPOCHS;
+}
+
+void compare_after_cut(struct partition *p)
+{
+    p->compare.offset = MIN(p->compare.offset, log_end_offset(p->log) - 1);
+}
+
+bool compare_position(const struct partition *p, int64_t *fetch_offset, int32_t *last_fetched_epoch)
+{
+    int64_t offset = next_offset(p);
+    /* Converted records have no epoch, so the leader cannot tell where they end. */
+    int32_t latest = log_latest_epoch(p->log, NULL);
+    if (p->compare.step == COMPARE_DONE || offset >= log_end_offset(p->log) || latest < 0)
+        return false;
+    if (p->compare.step == COMPARE_EPOCHS) {
+        *fetch_offset = BEYOND_ALL_LOGS;
+        *last_fetched_epoch = latest;
+        return true;
+    }
+    if (mirror_has_own_records(p)) /* it was compared before it got them */
+        return false;
+    *fetch_offset = offset;
+    *last_fetched_epoch = offset > log_start_offset(p->log) ? log_epoch_at(p->log, offset - 1) : -1;
+    return true;
+}
+
+/* --- Batches --- */
+
+static bool is_made_by_mirror(const struct batch_header *h)
+{
+    return mirror_is_filler(h) || mirror_is_gap_marker(h);
+}
+
+static bool is_emptied_by_compaction(const struct batch_header *h)
+{
+    return h->records_count == 0 && h->base_timestamp == BATCH_NO_TIMESTAMP;
+}
+
+/* For two batches that share an offset. Each replica compacts by itself, which changes a batch's
+ * checksum but neither its offsets nor its producer. Two batches of the source differ only by
+ * damage, and that is no reason to cut. */
+static bool differ(const struct batch_header *a, const struct batch_header *b)
+{
+    if (!is_made_by_mirror(a) && !is_made_by_mirror(b))
+        return false;
+    if (a->base_offset != b->base_offset || a->last_offset_delta != b->last_offset_delta ||
+        a->producer_id != b->producer_id)
+        return true;
+    if (batch_is_control(a) || batch_is_control(b))
+        return mirror_is_gap_marker(a) != mirror_is_gap_marker(b);
+    return a->crc != b->crc && !is_emptied_by_compaction(a) && !is_emptied_by_compaction(b);
+}
+
+struct walk {
+    struct slice rest, batch; /* of the leader */
+    struct batch_header theirs;
+    int64_t end_offset;   /* of the leader's batches so far */
+    int64_t other_offset; /* where the logs differ; -1: nowhere */
+};
+
+static bool walk_on(struct walk *w)
+{
+    if (batch_next(&w->rest, &w->batch, &w->theirs) <= 0 || w->theirs.last_offset_delta < 0 ||
+        w->theirs.base_offset < 0 || w->theirs.base_offset >= BEYOND_ALL_LOGS)
+        return false;
+    w->end_offset = batch_next_offset(&w->theirs);
+    return true;
+}
+
+/* Returns 1 to stop. */
+static int see_own(void *arg, const struct log_found *found)
+{
+    struct walk *w = arg;
+    const struct batch_header *ours = &found->header;
+    while (w->theirs.base_offset <= batch_last_offset(ours)) {
+        if (w->end_offset > ours->base_offset && differ(ours, &w->theirs)) {
+            w->other_offset = MIN(ours->base_offset, w->theirs.base_offset);
+            return 1;
+        }
+        if (w->end_offset > batch_next_offset(ours))
+            break;
+        if (!walk_on(w))
+            return 1;
+    }
+    return 0;
+}
+
+enum error_code compare_records(struct partition *p, int64_t offset, struct slice records,
+                                int64_t wall_ms, struct partition_effects *fx)
+{
+    struct walk w = {.rest = records, .other_offset = -1};
+    if (!walk_on(&w))
+        return ERR_NONE;
+    /* An answer that begins after the log's end is taken on a thread that must not read. */
+    int err = w.theirs.base_offset < log_end_offset(p->log)
+                  ? log_each_header(p->log, offset, see_own, &w)
+                  : 0;
+    if (err < 0)
+        return log_read_error(p->log, "compare with the leader", err);
+    if (w.other_offset < 0) {
+        p->compare.offset = MAX(p->compare.offset, w.end_offset);
+        return ERR_NONE;
+    }
+    if (!batch_crc_matches(w.batch))
+        return ERR_CORRUPT_MESSAGE;
+    p->compare.offset = w.other_offset;
+    return follower_cut_back(p, CUT_OTHER_BATCH, w.other_offset, wall_ms, fx);
+}
+
+/* --- Answers --- */
+
+/* What the leader no longer has on its disk cannot be compared. If it refuses for another reason,
+ * it will refuse the fetch from the log's end as well, and that answer counts. */
+static void skip_refused(struct partition *p, const struct fetched *answer)
+{
+    bool tiered = answer->error_code == ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
+    int64_t start = tiered ? answer->tail_offset : answer->log_start_offset;
+    if (p->compare.step == COMPARE_BATCHES && start > next_offset(p))
+        p->compare.offset = start;
+    else
+        p->compare.step = COMPARE_DONE;
+}
+
+bool compare_takes(struct partition *p, const struct fetched *answer, int64_t wall_ms,
+                   enum error_code *err, struct partition_effects *fx)
+{
+    *err = ERR_NONE;
+    if (!compare_position(p, &(int64_t){0}, &(int32_t){0})) {
+        p->compare.step = COMPARE_DONE;
+        return false;
+    }
+    if (answer->error_code != ERR_NONE) {
+        if (fetched_cuts(answer))
+            skip_refused(p, answer);
+        else
+            *err = answer->error_code;
+    } else if (answer->diverging_epoch >= 0) {
+        if (answer->diverging_epoch != log_latest_epoch(p->log, NULL) ||
+            answer->diverging_end_offset < log_end_offset(p->log))
+            return false;
+        p->compare.step = COMPARE_BATCHES;
+    } else if (p->compare.step == COMPARE_BATCHES) {
+        *err = answer->streamed && answer->from_offset != next_offset(p)
+                   ? ERR_OFFSET_NOT_AVAILABLE
+                   : compare_records(p, next_offset(p), answer->records, wall_ms, fx);
+    }
+    return true;
+}

@@ -1,0 +1,41 @@
+/*
+ * A follower of a mirror compares its log with each new leader's before it fetches from its end.
+ *
+ * Elsewhere a leader epoch and an offset name one batch, so a fetch shows whether two logs differ.
+ * A mirror breaks that: it fills what the source has deleted with batches of its own making, under
+ * the source's epoch (partition_mirror.h, rule 3). A follower may have the source's records at
+ * those offsets, from an earlier leader. The metadata names only the last such range.
+ *
+ * 1. The follower asks beyond every log's end. The leader answers where the follower's last epoch
+ *    ends, and counts no position. The follower truncates as usual, until its log is not longer.
+ * 2. It fetches what it has, from the last batch below its high watermark on, and compares the
+ *    headers. At the first difference it cuts, and compares the batch before. That start is early
+ *    enough, because a range that replaces committed records reaches beyond all of them.
+ *
+ * So it tells only positions that it has compared, and gives up only what the leader was seen to
+ * have replaced. These are ordinary fetches, which a leader of any release answers.
+ *
+ * Pure, like partition.h, and under the same lock.
+ */
+#pragma once
+
+#include "replication/partition/partition.h"
+
+struct partition_compare {
+    enum { COMPARE_DONE, COMPARE_EPOCHS, COMPARE_BATCHES } step;
+    int64_t offset; /* the logs are equal below it */
+};
+
+/* Call it when a follower's leader epoch has begun. */
+void compare_begin(struct partition *p);
+void compare_after_cut(struct partition *p);
+/* Returns false if nothing is left to compare. Otherwise it sets the position of the next fetch. */
+bool compare_position(const struct partition *p, int64_t *fetch_offset,
+                      int32_t *last_fetched_epoch);
+/* Returns false if the caller has to handle the leader's answer: the comparison is over, or the
+ * answer tells where to truncate. */
+bool compare_takes(struct partition *p, const struct fetched *answer, int64_t wall_ms,
+                   enum error_code *err, struct partition_effects *fx);
+/* Cuts the log at its first batch from `offset` on that the leader's `records` have replaced. */
+enum error_code compare_records(struct partition *p, int64_t offset, struct slice records,
+                                int64_t wall_ms, struct partition_effects *fx) MUST_CHECK;

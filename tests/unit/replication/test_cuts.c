@@ -1,0 +1,140 @@
+/* Every cell of cuts.def, against a real log. */
+#include "tests/unit/replication/fail_once.h"
+
+#include "replication/partition/cut.h"
+#include "replication/partition/partition_internal.h"
+
+#define END       10
+#define WATERMARK 6
+
+struct row {
+    const char *name, *who, *records, *isr, *store, *own;
+};
+
+static const struct row ROWS[CUT_REASONS] = {
+#define CUT(reason, word, who, records, isr, store, own)                                           \
+    {#reason, #who, #records, #isr, #store, #own},
+#include "replication/partition/cuts.def"
+#undef CUT
+};
+
+static bool is(const char *cell, const char *word)
+{
+    return strcmp(cell, word) == 0;
+}
+
+/* A replica and a cut that no cell of the row refuses. */
+struct scene {
+    struct partition *p;
+    struct cut cut;
+};
+
+static struct scene scene_of(enum cut_reason reason)
+{
+    const struct row *row = &ROWS[reason];
+    struct partition_config c = {.log = log_config_default()};
+    struct log *log = open_new(&c.log);
+    struct scene s = {.cut = {reason, .offset = 4}};
+    for (int i = 0; i < END; i++)
+        append(log, 1, 5);
+    s.p = partition_new(1, SLICE("t"), UUID_ZERO, 0, &c, log, WATERMARK);
+    s.p->role = is(row->who, "LEADER") ? PARTITION_LEADER : PARTITION_FOLLOWER;
+    if (is(row->records, "NO_RECORDS"))
+        s.cut.offset = END;
+    if (is(row->records, "STORE_HAS_THEM")) {
+        s.p->tier.end_offset = END + 2;
+        s.cut = (struct cut){reason, .empties = true, .start_offset = END + 2};
+    }
+    return s;
+}
+
+/* Returns how many folders were set aside, or -1 if the cut was refused and has changed nothing. */
+static int play(struct scene s)
+{
+    struct partition_effects fx = {0};
+    int64_t wanted = s.cut.empties ? s.cut.start_offset : s.cut.offset;
+    enum error_code err = partition_cut(s.p, &s.cut, &fx);
+    int aside = (int)strays_of(false).count;
+    bool refused = err == ERR_OPERATION_NOT_ATTEMPTED;
+    assert_true(refused ? !fx.cut && aside == 0 : err == ERR_NONE && (fx.cut || wanted == END));
+    assert_int_equal(log_end_offset(s.p->log), refused ? END : wanted);
+    assert_int_equal(s.p->high_watermark, refused         ? WATERMARK
+                                          : s.cut.empties ? wanted
+                                                          : MIN(wanted, WATERMARK));
+    assert_int_equal(log_delete(partition_take_log(s.p)), 0);
+    partition_free(s.p);
+    strays_of(true);
+    return refused ? -1 : aside;
+}
+
+static void only_the_role_of_the_row_cuts(void **state)
+{
+    (void)state;
+    static const char *const ROLES[] = {"", "LEADER", "FOLLOWER"};
+    for (int reason = 0; reason < CUT_REASONS; reason++) {
+        for (int role = PARTITION_NONE; role <= PARTITION_FOLLOWER; role++) {
+            struct scene s = scene_of(reason);
+            s.p->role = role;
+            assert_int_equal(play(s) >= 0,
+                             is(ROWS[reason].who, "ANY") || is(ROWS[reason].who, ROLES[role]));
+        }
+    }
+}
+
+static void records_are_kept_as_the_row_says(void **state)
+{
+    (void)state;
+    for (int reason = 0; reason < CUT_REASONS; reason++) {
+        const char *records = ROWS[reason].records;
+        for (int i = 0; i < 3; i++) { /* committed, not committed, and with unclean elections */
+            struct scene s = scene_of(reason);
+            s.cut.offset = i == 1 ? WATERMARK : 4;
+            s.p->config.unclean_elections = i == 2;
+            s.p->tier.end_offset = MIN(s.p->tier.end_offset, END - 1);
+            bool refused = is(records, "NO_RECORDS") || is(records, "STORE_HAS_THEM");
+            bool kept = is(records, "ALL_ASIDE") || (is(records, "COMMITTED_ASIDE") && i == 0);
+            assert_int_equal(play(s), refused ? -1 : kept);
+        }
+    }
+}
+
+static void the_isr_the_store_and_own_records_refuse_as_the_row_says(void **state)
+{
+    (void)state;
+    for (int reason = 0; reason < CUT_REASONS; reason++) {
+        const struct row *row = &ROWS[reason];
+        bool removes = !is(row->records, "NO_RECORDS");
+        struct scene s = scene_of(reason);
+        s.p->state.isr[s.p->state.isr_count++] = 1;
+        assert_int_equal(play(s) < 0, removes && is(row->isr, "NEVER"));
+        s = scene_of(reason);
+        s.p->tier.end_offset = END + 3;
+        assert_int_equal(play(s) < 0, is(row->store, "NEVER"));
+        s = scene_of(reason);
+        s.p->state.mirror.own_epoch = 5;
+        assert_int_equal(play(s) < 0, removes && is(row->own, "NEVER"));
+    }
+}
+
+/* What the head of cut.c argues has to hold for a new row, too. */
+static void no_row_lets_the_last_copy_go(void **state)
+{
+    (void)state;
+    FOR_EACH (row, ROWS, CUT_REASONS) {
+        if (is(row->records, "LEADER_HAS_THEM"))
+            assert_true(is(row->who, "FOLLOWER") && is(row->isr, "NEVER"));
+        if (is(row->records, "ALL_ASIDE"))
+            assert_true(is(row->own, "NEVER"));
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        LOG_TEST(only_the_role_of_the_row_cuts),
+        LOG_TEST(records_are_kept_as_the_row_says),
+        LOG_TEST(the_isr_the_store_and_own_records_refuse_as_the_row_says),
+        LOG_TEST(no_row_lets_the_last_copy_go),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
