@@ -165,6 +165,7 @@ static enum error_code note_batch(struct log *log, const struct batch_header *h,
 {
     struct segment *active = log_active(log);
     int64_t position = active->size;
+    CHECK(h->base_offset >= active->end_offset); /* a leader's batch was refused for that */
     log->marks[log->marks_end++ % LOG_MARKS] =
         (struct log_mark){h->base_offset, batch_last_offset(h), position};
     if (log->marks_end - log->marks_begin > LOG_MARKS)

@@ -53,10 +53,11 @@ int64_t log_truncations(const struct log *log)
     return log->truncations;
 }
 
-/* The high watermark may be below the start, if it is in a gap between two segments. */
-bool log_invariant(const struct log *log, int64_t high_watermark)
+/* A high watermark may be below the start, if it is in a gap between two segments. */
+bool log_invariant(const struct log *log, int64_t offset)
 {
     int64_t end = log_active(log)->end_offset;
-    return (high_watermark <= end && log->start_offset <= end && log->flushed_end_offset <= end) ||
+    return (offset <= end && log->start_offset <= end && log->flushed_end_offset <= end &&
+            log->marks_end - log->marks_begin <= LOG_MARKS) ||
            log->failed;
 }

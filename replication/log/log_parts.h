@@ -47,9 +47,9 @@ void log_forget_deleted_txns(struct log *log, int64_t offset);
 /* How often the log was truncated since it was opened. */
 int64_t log_truncations(const struct log *log);
 
-/* Whether the fields of the log fit together and with the partition's high watermark, whatever a
- * disk or a leader has said. It is true of a log that has failed. */
-bool log_invariant(const struct log *log, int64_t high_watermark);
+/* Whether the fields of the log fit together, and it reaches `offset`, whatever a disk or a leader
+ * has said. It is true of a log that has failed. */
+bool log_invariant(const struct log *log, int64_t offset);
 
 /* Handles a failed write, truncation or sync. It logs the error. The log has failed from now on,
  * unless the error may pass (fs_error_passes()). Returns ERR_KAFKA_STORAGE_ERROR. */

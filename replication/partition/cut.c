@@ -188,9 +188,11 @@ enum error_code partition_cut(struct partition *p, const struct cut *cut,
     if (err != ERR_NONE)
         return err;
     err = remove_records(p, cut, fx);
-    /* Only here does the high watermark fall. What is below the log start was committed. */
     int64_t end = log_end_offset(p->log);
+    CHECK(err != ERR_NONE || (cut->empties ? end == cut->start_offset : end <= cut->offset));
+    /* Only here does the high watermark fall. What is below the log start was committed. */
     p->high_watermark = MAX(MIN(p->high_watermark, end), MIN(log_start_offset(p->log), end));
+    p->raised_watermark = p->high_watermark;
     p->epoch_start_offset = MIN(p->epoch_start_offset, end);
     compare_after_cut(p);
     return err;

@@ -173,10 +173,7 @@ void isr_advance_watermark(struct partition *p, int64_t now_ms, struct partition
         if (isr_maximal_has(p, f->node_id) || is_joining(p, f, now_ms))
             end = MIN(end, f->end_offset);
     }
-    if (end > p->high_watermark) {
-        p->high_watermark = end;
-        fx->watermark_advanced = true;
-    }
+    partition_raise_watermark(p, end, fx);
 }
 
 bool partition_is_replicated(const struct partition *p)

@@ -71,6 +71,7 @@ static enum error_code become_leader(struct partition *p, int64_t now_ms,
                                      struct partition_effects *fx)
 {
     bool writes = !partition_is_mirrored(p) || MUTANT(MUTANT_MIRROR_BEGINS_EPOCH);
+    p->compare.step = COMPARE_DONE;
     enum error_code err = mirror_before_leading(p, fx);
     p->epoch_start_offset = log_end_offset(p->log);
     if (err == ERR_NONE)
@@ -626,9 +627,13 @@ struct partition_marks partition_marks(const struct partition *p)
 
 /* --- Facts --- */
 
+/* The watermark falls only in a cut. Only a leader has a proposal, and only a follower compares.
+ * Nothing here depends on the metadata or on a peer. */
 bool partition_invariant(const struct partition *p)
 {
-    return log_invariant(p->log, p->high_watermark);
+    bool fits_role = p->role == PARTITION_LEADER ? p->compare.step == COMPARE_DONE : !p->proposed;
+    return fits_role && p->high_watermark >= p->raised_watermark &&
+           log_invariant(p->log, MAX(p->high_watermark, p->epoch_start_offset));
 }
 
 bool partition_is_under_min_isr(const struct partition *p)

@@ -150,11 +150,7 @@ static enum error_code append_fetched(struct partition *p, const struct fetched 
 static void take_watermark(struct partition *p, int64_t high_watermark,
                            struct partition_effects *fx)
 {
-    int64_t to = MIN(high_watermark, log_end_offset(p->log));
-    if (to > p->high_watermark) {
-        p->high_watermark = to;
-        fx->watermark_advanced = true;
-    }
+    partition_raise_watermark(p, MIN(high_watermark, log_end_offset(p->log)), fx);
 }
 
 bool fetched_cuts(const struct fetched *answer)

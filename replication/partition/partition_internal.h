@@ -77,7 +77,8 @@ struct partition {
     enum partition_role role;
     bool leaving; /* the node stops */
     int64_t high_watermark;
-    int64_t clock_ms; /* the latest monotonic time seen */
+    int64_t raised_watermark; /* the highest since the last cut, for partition_invariant() */
+    int64_t clock_ms;         /* the latest monotonic time seen */
 
     struct partition_compare compare;
     const char *refused_cut; /* why the last cut was refused; NULL: it was made */
@@ -107,6 +108,16 @@ struct partition {
 
     bool watermark_taken_early; /* MUTANT_WATERMARK_FIRST only */
 };
+
+/* Only partition_cut() lowers the high watermark. */
+static inline void partition_raise_watermark(struct partition *p, int64_t offset,
+                                             struct partition_effects *fx)
+{
+    if (offset <= p->high_watermark)
+        return;
+    p->high_watermark = p->raised_watermark = offset;
+    fx->watermark_advanced = true;
+}
 
 bool node_in(const int32_t *nodes, int count, int32_t node_id);
 

@@ -147,11 +147,8 @@ enum error_code tier_apply(struct partition *p, const struct partition_state *st
     }
     if (err != ERR_NONE)
         return err;
-    int64_t committed = MIN(end, log_end_offset(p->log));
-    if (leads && p->high_watermark < committed) {
-        p->high_watermark = committed;
-        fx->watermark_advanced = true;
-    }
+    if (leads)
+        partition_raise_watermark(p, MIN(end, log_end_offset(p->log)), fx);
     partition_tier_raise_start(p);
     return log_is_failed(p->log) ? ERR_KAFKA_STORAGE_ERROR : ERR_NONE;
 }

@@ -363,7 +363,8 @@ static inline void truncate_replica(struct replica *r, int64_t offset)
 {
     struct partition *p = r->partition;
     assert_int_equal(log_truncate(p->log, offset, 0), ERR_NONE);
-    p->high_watermark = MIN(p->high_watermark, log_end_offset(p->log));
+    p->high_watermark = p->raised_watermark = MIN(p->high_watermark, log_end_offset(p->log));
+    p->epoch_start_offset = MIN(p->epoch_start_offset, log_end_offset(p->log));
 }
 
 /* --- A parked request --- */

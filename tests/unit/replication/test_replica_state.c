@@ -153,6 +153,13 @@ static void no_answer_of_a_leader_puts_an_offset_above_the_end(void **state)
         assert_false(partition_invariant(p));
         **offset = was;
     }
+    p->high_watermark--; /* without a cut */
+    assert_false(partition_invariant(p));
+    p->high_watermark++;
+    p->proposed = true; /* by a follower */
+    assert_false(partition_invariant(p));
+    p->proposed = false;
+    assert_true(partition_invariant(p));
     mutex_unlock(&r->lock);
     replica_unref(r);
     replicas_close(rs);
