@@ -374,6 +374,10 @@ bool election_changed(const struct election *e)
 
 void election_store(const struct election *e, struct image_partition *p)
 {
+    /* A failed check stops every node at the same entry, also after a restart. So it holds only
+     * what an election decides whatever state it began with, and spares the lower levels. */
+    CHECK(!e->by_logs || e->leader < 0 || e->leader == p->leader ||
+          election_has(&e->isr, e->leader));
     struct election_ids unsure = unsure_members(e);
     if (e->leader != p->leader || e->bump_leader_epoch)
         p->leader_epoch++;

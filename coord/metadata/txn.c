@@ -130,6 +130,23 @@ const char *txn_state_name(enum txn_state state)
     return names[state];
 }
 
+#define FROM(state) (1u << (state))
+#define FROM_IDLE   (FROM(TXN_EMPTY) | FROM(TXN_COMPLETE_COMMIT) | FROM(TXN_COMPLETE_ABORT))
+
+/* Every change of the state passes here. So an outcome that is fixed cannot change, and nothing
+ * begins before its markers are written. A client may abort a transaction that has not begun. */
+static void move_to(struct txn *t, enum txn_state state)
+{
+    static const unsigned ALLOWED[] = {[TXN_EMPTY] = FROM_IDLE,
+                                       [TXN_ONGOING] = FROM_IDLE,
+                                       [TXN_PREPARE_COMMIT] = FROM(TXN_ONGOING),
+                                       [TXN_PREPARE_ABORT] = FROM(TXN_ONGOING) | FROM_IDLE,
+                                       [TXN_COMPLETE_COMMIT] = FROM(TXN_PREPARE_COMMIT),
+                                       [TXN_COMPLETE_ABORT] = FROM(TXN_PREPARE_ABORT)};
+    CHECK((ALLOWED[state] & FROM(t->state)) != 0);
+    t->state = state;
+}
+
 /* --- Producers --- */
 
 static bool epoch_is_last(int16_t epoch)
@@ -189,7 +206,7 @@ static void prepare(struct txn *t, bool commit, bool bump, int64_t now_ms, struc
     t->version = bump ? 2 : 1;
     if (bump)
         raise_epoch(t, ids);
-    t->state = commit ? TXN_PREPARE_COMMIT : TXN_PREPARE_ABORT;
+    move_to(t, commit ? TXN_PREPARE_COMMIT : TXN_PREPARE_ABORT);
     t->updated_ms = now_ms;
     out->changed = true;
     out->offsets = commit ? TXN_OFFSETS_COMMIT : TXN_OFFSETS_DROP;
@@ -271,7 +288,7 @@ void txn_init_producer(struct txn *t, const struct txn_init *in, struct txn_ids 
         refuse_txn(out, err);
         return;
     }
-    t->state = TXN_EMPTY;
+    move_to(t, TXN_EMPTY);
     t->version = 1;
     t->timeout_ms = in->timeout_ms;
     t->start_ms = -1;
@@ -336,7 +353,7 @@ void txn_begin(struct txn *t, int64_t now_ms)
     if (t->state == TXN_ONGOING)
         return;
     members_clear(t);
-    t->state = TXN_ONGOING;
+    move_to(t, TXN_ONGOING);
     t->start_ms = now_ms;
 }
 
@@ -404,7 +421,7 @@ static bool lacks_id(const struct txn *t, struct txn_ids ids)
 
 static void complete(struct txn *t, int64_t now_ms, struct txn_ids ids)
 {
-    t->state = t->state == TXN_PREPARE_COMMIT ? TXN_COMPLETE_COMMIT : TXN_COMPLETE_ABORT;
+    move_to(t, t->state == TXN_PREPARE_COMMIT ? TXN_COMPLETE_COMMIT : TXN_COMPLETE_ABORT);
     t->updated_ms = now_ms;
     members_clear(t);
     if (lacks_id(t, ids))

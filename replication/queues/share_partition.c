@@ -44,12 +44,27 @@ static void span_add(struct share_partition *sp, const struct span *s)
     ranges_put(&sp->ranges, s);
 }
 
-void share_change(struct share_partition *sp, const struct span *was, struct span now)
+static void span_replace(struct share_partition *sp, const struct span *was, struct span now)
 {
     now.range.first_offset = was->range.first_offset;
     now.range.end_offset = was->range.end_offset;
     tally(sp, was, -span_size(was));
     span_add(sp, &now);
+}
+
+/* The picture in share_partition.h. Only an operator brings finished records back (reopen_one). */
+static bool may_move(const struct share_range *was, const struct share_range *now)
+{
+    if (was->state == now->state)
+        return was->state != SHARE_ACQUIRED || was->holder == now->holder;
+    return now->state == SHARE_FINISHED || was->state == SHARE_ACQUIRED ||
+           (was->state == SHARE_AVAILABLE && now->state == SHARE_ACQUIRED);
+}
+
+void share_change(struct share_partition *sp, const struct span *was, struct span now)
+{
+    CHECK(may_move(&was->range, &now.range));
+    span_replace(sp, was, now);
 }
 
 static void note_changed(struct share_partition *sp, const struct share_range *r)
@@ -90,6 +105,7 @@ void share_finish(struct share_partition *sp, const struct span *was)
 void share_advance(struct share_partition *sp)
 {
     struct span first;
+    CHECK(sp->held >= 0 && sp->archiving >= 0 && sp->finished >= 0);
     CHECK(ranges_find(&sp->ranges, sp->start_offset, SPAN_ANY, &first));
     if (first.range.state != SHARE_FINISHED)
         return;
@@ -450,7 +466,7 @@ static bool reopen_one(struct share_partition *sp, int64_t offset)
     if (s.range.state != SHARE_FINISHED)
         return false;
     s = span_until(s, offset + 1);
-    share_change(sp, &s, (struct span){.unread = share_reads_records(&sp->rules)});
+    span_replace(sp, &s, (struct span){.unread = share_reads_records(&sp->rules)});
     note_changed(sp, &s.range);
     return true;
 }
