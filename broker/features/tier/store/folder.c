@@ -1,7 +1,7 @@
 /*
  * An object is written in the folder "incoming", synced, and renamed to its key. Only the cluster's
  * first mark creates "incoming". So a volume that is not mounted is a failing store, and not an
- * empty one that takes objects.
+ * empty one that takes objects. A copy may lack "incoming", as it is empty; then the marks tell.
  */
 #include "broker/features/tier/store/folder.h"
 
@@ -36,11 +36,31 @@ static void path_of(const struct folder *f, const char *key, char path[FS_PATH_M
     snprintf(path, FS_PATH_MAX, "%s/%s", f->root, key);
 }
 
-static bool is_there(const struct folder *f)
+static bool has_path(const char *root, const char *name, const char *below)
 {
     char path[FS_PATH_MAX];
-    path_of(f, INCOMING, path);
+    snprintf(path, sizeof(path), "%s/%s%s", root, name, below);
     return access(path, F_OK) == 0;
+}
+
+bool folder_store_exists(const char *root)
+{
+    bool exists = has_path(root, INCOMING, "");
+    DIR *dir = exists ? NULL : opendir(root);
+    for (struct dirent *e; dir != NULL && !exists && (e = readdir(dir)) != NULL;)
+        exists = e->d_name[0] != '.' && (has_path(root, e->d_name, "/stores") ||
+                                         has_path(root, e->d_name, "/backups/stores"));
+    if (dir != NULL)
+        closedir(dir);
+    return exists;
+}
+
+static bool is_there(const struct folder *f)
+{
+    int before = errno;
+    bool exists = folder_store_exists(f->root);
+    errno = before;
+    return exists;
 }
 
 /* -ERANGE: the file is shorter. */
@@ -124,8 +144,8 @@ static int put(struct folder *f, struct store_call *call)
     path_of(f, call->key, path);
     fs_folder_of(path, above);
     int err = strstr(call->key, "/stores/") != NULL ? make_parents(temporary, 0) : 0;
-    if (err == 0)
-        err = write_parts(f, call, temporary);
+    if (err == 0 && (err = write_parts(f, call, temporary)) == -ENOENT && is_there(f))
+        err = make_parents(temporary, strlen(f->root)) ?: write_parts(f, call, temporary);
     bool written = err == 0;
     /* A deletion may remove an empty folder at any time. */
     for (int i = 0; written && i < RENAMES_MAX; i++) {

@@ -5,5 +5,7 @@
 
 #define FOLDER_ROOT_MAX 2048
 
+/* Whether a cluster has made a store of this folder, or of the one that it was copied from. */
+bool folder_store_exists(const char *root);
 /* Touches no file yet. */
 void folder_store_open(const char *root, struct store_host *out);
