@@ -104,6 +104,12 @@ def test_a_bucket_may_refuse_to_overwrite(start, proxy):
     works(node)
 
 
+def test_a_policy_may_demand_that_uploads_do_not_overwrite(start, proxy):
+    proxy.fault = lambda request: refusal(403, "AccessDenied") if (
+        request.method == "PUT" and request.headers.get("if-none-match") != "*") else None
+    works(start(remote_storage_endpoint=proxy.endpoint))
+
+
 def test_the_bucket_can_be_in_the_host_name(start, server, proxy):
     def by_host(request):
         if not request.headers["host"].startswith(BUCKET + "."):

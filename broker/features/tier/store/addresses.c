@@ -46,7 +46,14 @@ bool address_is_region(const char *region)
 
 static const char *domain_of(const char *region)
 {
-    return after(region, "cn-") != NULL ? "amazonaws.com.cn" : "amazonaws.com";
+    static const char *const DOMAINS[][2] = {
+        {"cn-", "amazonaws.com.cn"},    {"eusc-", "amazonaws.eu"},
+        {"us-iso-", "c2s.ic.gov"},      {"us-isob-", "sc2s.sgov.gov"},
+        {"eu-isoe-", "cloud.adc-e.uk"}, {"us-isof-", "csp.hci.ic.gov"}};
+    FOR_EACH (it, DOMAINS, ARRAY_COUNT(DOMAINS))
+        if (after(region, (*it)[0]) != NULL)
+            return (*it)[1];
+    return "amazonaws.com";
 }
 
 static bool set_endpoint(struct bucket *b, const char *endpoint)

@@ -2,6 +2,7 @@
 #include "broker/features/tier/store/credentials.h"
 
 #include <ctype.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <strings.h>
 #include <time.h>
@@ -28,6 +29,7 @@ struct credentials {
     bool (*fetch)(struct credentials *k, struct aws_keys *out);
     char url[ADDRESS_SIZE];
     struct web *web;
+    atomic_bool is_busy;
 
     struct mutex asking; /* held during fetch(), and taken before `lock` */
     char failure[160];   /* guarded by asking */
@@ -73,6 +75,8 @@ static bool ask(struct credentials *k, struct web_request request, struct buffer
     request.silence_ms = request.timeout_ms = TIMEOUT_MS;
     struct web_answer a = web_ask(k->web, &request);
     xml_text(buffer_slice(&a.body), "Code", code, sizeof(code));
+    atomic_store(&k->is_busy,
+                 a.status >= 500 || a.status == 429 || strstr(code, "Throttl") != NULL);
     if (a.status == 0)
         snprintf(k->failure, sizeof(k->failure), "%.159s", a.failure);
     else if (a.status != 200)
@@ -307,6 +311,11 @@ void credentials_free(struct credentials *k)
 const char *credentials_source(const struct credentials *k)
 {
     return k->source;
+}
+
+bool credentials_source_is_busy(const struct credentials *k)
+{
+    return atomic_load(&k->is_busy);
 }
 
 /* --- Renewing --- */

@@ -24,3 +24,5 @@ bool credentials_get(struct credentials *k, int64_t wall_ms, struct aws_keys *ou
                      char reason[STORE_REASON_SIZE]) MUST_CHECK;
 /* The store has refused these keys. Returns true if the source has others now. */
 bool credentials_refused(struct credentials *k, int64_t wall_ms, const struct aws_keys *keys);
+/* Whether the last question for keys has failed in a way that may pass. */
+bool credentials_source_is_busy(const struct credentials *k);

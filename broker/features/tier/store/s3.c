@@ -1,10 +1,11 @@
 /* The four calls as requests to S3. An object is one PUT, so no parts can be left behind. No call
- * uses a condition, because some stores ignore them. */
+ * relies on a condition, because some stores ignore them. */
 #include "broker/features/tier/store/s3.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "broker/features/tier/store/profile.h"
@@ -56,9 +57,20 @@ static int put(struct s3 *s, struct store_call *call)
                            .key = call->key,
                            .parts = call->parts,
                            .parts_count = call->parts_count,
+                           .if_absent = atomic_load(&s->puts_if_absent),
                            .judge = put_judge};
+    char reason[STORE_REASON_SIZE];
     int err = s3_send(s, &r, call->reason);
-    return (r.status == 403 || r.status == 409) && is_there(s, call) ? 0 : err;
+    if ((r.status == 403 || r.status == 409 || r.status == 412) && is_there(s, call))
+        return 0;
+    if (r.status != 403 || r.if_absent)
+        return err;
+    /* On AWS, a policy that forbids overwriting demands this condition of every upload. */
+    r.if_absent = true;
+    if (s3_send(s, &r, reason) != 0)
+        return err;
+    atomic_store(&s->puts_if_absent, true);
+    return 0;
 }
 
 /* --- Get --- */
@@ -361,10 +373,25 @@ static int read_encryption(struct s3 *s, const struct config *c)
     return 0;
 }
 
+static void variables_warn(void)
+{
+    static const char *const IGNORED[][2] = {
+        {"AWS_USE_FIPS_ENDPOINT", "remote.storage.endpoint"},
+        {"AWS_USE_DUALSTACK_ENDPOINT", "remote.storage.endpoint"},
+        {"AWS_CA_BUNDLE", "remote.storage.ca.location"}};
+    FOR_EACH (it, IGNORED, ARRAY_COUNT(IGNORED)) {
+        const char *value = profile_variable((*it)[0]);
+        if (value != NULL && strcasecmp(value, "false") != 0)
+            LOG_WARN("a variable of AWS has no effect", "variable=%s instead=%s", (*it)[0],
+                     (*it)[1]);
+    }
+}
+
 static int read_settings(struct s3 *s, const struct config *c)
 {
     const char *trusted = config_text(c, CONFIG_STORE_TRUSTED), *why;
     char reason[STORE_REASON_SIZE];
+    variables_warn();
     int err = read_address(s, c);
     if (err != 0 || (err = read_encryption(s, c)) != 0)
         return err;
@@ -397,4 +424,10 @@ int s3_store_open(const struct config *c, struct store_host *out)
     else
         pools_start(&s->pools, out);
     return err;
+}
+
+void s3_store_be_patient(struct store_host *host,
+                         void (*waits)(const char *reason, int64_t left_ms))
+{
+    CONTAINER_OF(host->store.arg, struct s3, pools)->waits = waits;
 }

@@ -15,10 +15,12 @@ struct s3 {
     char region[ADDRESS_REGION_MAX + 2];
     char sse[64], sse_key[320]; /* headers of each upload; "": none */
     int64_t timeout_ms;
+    void (*waits)(const char *reason, int64_t left_ms); /* NULL: it is not patient */
     struct web *web;
     struct credentials *credentials;
 
-    atomic_bool deletes_singly;
+    atomic_bool deletes_singly, puts_if_absent, has_answered;
+    _Atomic int64_t told_ms; /* the last call of waits() */
 
     struct mutex lock;
     pthread_cond_t room;
@@ -30,6 +32,7 @@ struct s3_request {
     const char *key;   /* NULL: the bucket itself */
     const char *query; /* as sigv4.h needs it; NULL: none */
     const char *range; /* the header; NULL: none */
+    bool if_absent;    /* If-None-Match */
     const struct store_part *parts;
     int parts_count;
     int64_t bytes; /* that the answer is expected to have */

@@ -16,6 +16,9 @@
 
 #define ATTEMPTS_MAX     5
 #define PAUSE_MS         100 /* at most, after the first attempt; then twice as long */
+#define PAUSE_MAX_MS     5000
+#define PATIENCE         10 /* times the timeout */
+#define TELL_MS          10000
 #define BYTES_PER_MS_MIN 100
 #define SKEW_MS          (4 * 60000) /* some stores allow only five minutes */
 #define PIECE_BYTES      (128 << 10)
@@ -108,6 +111,7 @@ static struct web_answer exchange(struct sending *x, bool fresh)
                                     *query != '\0' ? "?" : "", query)),
         .headers = {x->md5[0] != '\0' ? x->md5 : NULL,
                     text_of(arena_printf(&a, "host:%s", b->host)),
+                    r->if_absent ? "if-none-match:*" : NULL,
                     text_of(arena_printf(&a, "x-amz-content-sha256:%s", payload)),
                     text_of(arena_printf(&a, "x-amz-date:%s", time)),
                     x->keys.token[0] != '\0'
@@ -124,9 +128,9 @@ static struct web_answer exchange(struct sending *x, bool fresh)
         .timeout_ms = s->timeout_ms + (r->bytes + x->body_bytes) / BYTES_PER_MS_MIN,
         .fresh = fresh};
     sigv4_sign(
-        &(struct sigv4_request){r->method, path, query, web.headers, 7, payload, time, s->region},
+        &(struct sigv4_request){r->method, path, query, web.headers, 8, payload, time, s->region},
         &x->keys, &signature);
-    web.headers[8] = (const char *)signature.data;
+    web.headers[9] = (const char *)signature.data;
     struct web_answer answer = web_ask(s->web, &web);
     buffer_deinit(&signature);
     arena_deinit(&a);
@@ -161,6 +165,13 @@ static struct web_answer exchange_in_turn(struct sending *x, bool fresh)
 static bool is(const struct sending *x, const char *code)
 {
     return strcmp(x->code, code) == 0;
+}
+
+/* These may come with status 400 or 403. */
+static bool is_throttled(const struct sending *x)
+{
+    return strstr(x->code, "Throttl") != NULL || is(x, "SlowDown") ||
+           is(x, "RequestLimitExceeded") || is(x, "TooManyRequestsException");
 }
 
 /* Not all stores name the clock as the cause, so any refusal counts. */
@@ -254,7 +265,7 @@ static int refused(struct sending *x, struct web_answer *a)
     bool denied = a->status == 400 || a->status == 401 || a->status == 403;
     if ((a->status >= 500 && a->status != 501) || a->status == 429 || a->status == 408 ||
         a->status == 200 || is(x, "RequestTimeout") || is(x, "BadDigest") ||
-        is(x, "IncompleteBody") || (denied && clock_adjusted(x, a)) ||
+        is(x, "IncompleteBody") || is_throttled(x) || (denied && clock_adjusted(x, a)) ||
         (denied && credentials_refused(x->s->credentials, clock_wall_ms() + x->ahead_ms, &x->keys)))
         return -EAGAIN;
     return a->status == 401 || a->status == 403 ? -EACCES : -EIO;
@@ -264,13 +275,19 @@ static int attempt(struct sending *x, bool fresh)
 {
     struct s3_request *r = x->r;
     x->ahead_ms = atomic_load(&x->s->pools.ahead_ms);
-    if (!credentials_get(x->s->credentials, clock_wall_ms() + x->ahead_ms, &x->keys, x->reason))
-        return -EACCES;
+    if (!credentials_get(x->s->credentials, clock_wall_ms() + x->ahead_ms, &x->keys, x->reason)) {
+        if (x->s->waits == NULL || !credentials_source_is_busy(x->s->credentials))
+            return -EACCES;
+        atomic_store(&x->s->has_answered, true);
+        return -EAGAIN;
+    }
     if (r->restart != NULL)
         r->restart(r->arg);
     struct web_answer a = exchange_in_turn(x, fresh);
     xml_text(xml_find(buffer_slice(&a.body), "Error"), "Code", x->code, sizeof(x->code));
     r->status = a.status;
+    if (a.status != 0)
+        atomic_store(&x->s->has_answered, true);
     int err;
     if (a.status == 0)
         err = a.local_err == -ENOENT || a.lasting ? -EIO : a.local_err != 0 ? a.local_err : -EAGAIN;
@@ -288,10 +305,18 @@ static void pause_before(const struct s3 *s, int attempts)
 {
     uint16_t chance;
     rng_system_bytes(&chance, sizeof(chance));
-    int most_ms = (int)backoff_ms(PAUSE_MS, INT32_MAX, attempts);
+    int most_ms = (int)backoff_ms(PAUSE_MS, PAUSE_MAX_MS, attempts);
     int left_ms = most_ms / 2 + chance % (most_ms / 2);
     for (; left_ms > 0 && !atomic_load(&s->pools.stopped); left_ms -= PAUSE_MS)
         usleep((useconds_t)MIN(left_ms, PAUSE_MS) * 1000);
+}
+
+static void wait_tell(struct s3 *s, const char *reason, int64_t left_ms)
+{
+    int64_t now_ms = clock_monotonic_ms(), told_ms = atomic_load(&s->told_ms);
+    if ((told_ms == 0 || now_ms - told_ms >= TELL_MS) &&
+        atomic_compare_exchange_strong(&s->told_ms, &told_ms, now_ms))
+        s->waits(reason, left_ms);
 }
 
 int s3_send(struct s3 *s, struct s3_request *r, char reason[STORE_REASON_SIZE])
@@ -300,10 +325,17 @@ int s3_send(struct s3 *s, struct s3_request *r, char reason[STORE_REASON_SIZE])
     int err = r->parts_count > 0 ? digest_body(&x) : 0;
     if (err != 0)
         return err == -ENOENT ? -EIO : err;
-    int64_t end_ms = clock_monotonic_ms() + s->timeout_ms;
+    int64_t began_ms = clock_monotonic_ms();
     for (int attempts = 1; (err = attempt(&x, attempts > 1)) == -EAGAIN; attempts++) {
-        if (attempts == ATTEMPTS_MAX || clock_monotonic_ms() >= end_ms)
-            return -EIO;
+        int64_t now_ms = clock_monotonic_ms();
+        int64_t left_ms = began_ms + PATIENCE * s->timeout_ms - now_ms;
+        /* A node tries again by itself, and reports the cause meanwhile. */
+        bool is_patient = s->waits != NULL && atomic_load(&s->has_answered) && r->status / 100 != 2;
+        bool is_long = attempts >= ATTEMPTS_MAX || now_ms >= began_ms + s->timeout_ms;
+        if (is_long && (!is_patient || left_ms <= 0))
+            return s->waits != NULL && r->status / 100 != 2 ? -ETIMEDOUT : -EIO;
+        if (is_long)
+            wait_tell(s, reason, left_ms);
         pause_before(s, attempts);
     }
     return err;
