@@ -335,7 +335,10 @@ spec:
             - {name: data, mountPath: /var/lib/millrace}
             - {name: config, mountPath: /mnt/shared/config, readOnly: true}
             - {name: secrets, mountPath: /etc/millrace/secrets, readOnly: true}
+            - {name: millrace-tmp, mountPath: /tmp}
       volumes:
+        - name: millrace-tmp # for millrace backup, topic restore and tier verify
+          emptyDir: {}
         - name: config
           configMap: {name: millrace}
         - name: secrets

@@ -79,6 +79,10 @@ class Manifests(unittest.TestCase):
         with self.assertRaises(kubernetes_validate.ValidationError):
             kubernetes_validate.validate({**self.secret, "dtaa": {}}, "1.37", strict=True)
 
+    def test_commands_have_a_folder_for_temporary_files(self):
+        name, = (mount["name"] for mount in MAIN["volumeMounts"] if mount["mountPath"] == "/tmp")
+        self.assertIn({"name": name, "emptyDir": {}}, POD["volumes"])
+
     def test_pods_form_a_cluster_that_serves_inside_and_outside(self):
         Network(PODS)
         self.write_volumes()

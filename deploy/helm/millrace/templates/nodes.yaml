@@ -120,6 +120,9 @@ spec:
             {{- end }}
             - {name: config, mountPath: /mnt/shared/config, readOnly: true}
             - {name: {{ $keys }}, mountPath: /etc/millrace/secrets, readOnly: true}
+            {{- if not (toJson .Values.extraVolumeMounts | regexMatch "\"mountPath\":\"/tmp/?\"") }}
+            - {name: millrace-tmp, mountPath: /tmp}
+            {{- end }}
             {{- if .Values.zoneFromNode }}
             - {name: zone, mountPath: /mnt/zone, readOnly: true}
             {{- end }}
@@ -131,6 +134,8 @@ spec:
             {{- end }}{{ end }}
             {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
+        - name: millrace-tmp # for millrace backup, topic restore and tier verify
+          emptyDir: {}
         - name: config
           configMap: {name: {{ $name }}}
         {{- include "millrace.keys" (list . false) | nindent 8 }}
