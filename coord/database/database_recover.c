@@ -6,6 +6,7 @@
 #include "coord/image/image_tier.h"
 #include "proto/base/buffer.h"
 #include "proto/base/logging.h"
+#include "proto/base/rng.h"
 
 /*
  * Other nodes may have seen a newer state than this one. So all epochs and producer ids are raised
@@ -35,6 +36,17 @@ static void schema_ids_skip(struct buffer *sql)
                   RESOURCE_SCHEMAS, RESOURCE_SCHEMAS);
 }
 
+/* Two restores of one backup must not give out the same producer ids: a producer that has outlived
+ * the first cluster would have its records dropped as duplicates. Chance needs no clock, and a
+ * range of ids (PRODUCER_RANGE_BITS) lasts for hundreds of restores. */
+static void producer_ids_skip(struct buffer *sql)
+{
+    uint32_t chance;
+    rng_system_bytes(&chance, sizeof(chance));
+    buffer_printf(sql, "UPDATE cluster SET value=value+%lld WHERE key='next_producer_id';",
+                  (long long)chance / 1000 * 1000);
+}
+
 void database_take_over(struct database *s, int32_t node_id, bool own_log)
 {
     struct buffer sql = {0};
@@ -47,6 +59,7 @@ void database_take_over(struct database *s, int32_t node_id, bool own_log)
                   " SET value=max(value+1, excluded.value+0);",
                   RESOURCE_TIER, SLICE_ARG(TIER_RESOURCE));
     schema_ids_skip(&sql);
+    producer_ids_skip(&sql);
     if (own_log)
         /* If this node is in sync or eligible, it has everything that was committed. So it need not
          * wait for replicas that are gone. Replicas that still exist follow it. */
