@@ -157,7 +157,8 @@ void shares_forget_group(struct apply *a, struct slice group)
     apply_remove_rows(a, TABLE_share_partitions, own, (size_t)count);
     struct rows kept = {0};
     const struct image_share *all = image_rows(a->m->img, TABLE_deleted_shares, &count);
-    FOR_EACH (row, all, count)
+    /* Kept queues belong to their topic, as kept offsets do. */
+    FOR_EACH (row, all, level_of(a->m->img) < LEVEL_KEPT_QUEUES ? count : 0)
         if (slice_equal(row->group, group))
             vec_push(&kept.list, *row);
     apply_remove_rows(a, TABLE_deleted_shares, kept.list.items, kept.list.count);

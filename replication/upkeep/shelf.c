@@ -164,8 +164,30 @@ void shelf_sort_out(struct replicas *rs,
     vec_deinit(&taken.list);
 }
 
-int64_t shelf_give_up(struct replicas *rs, int dir, struct uuid topic_id)
+static int64_t topic_bytes(struct replicas *rs, int dir, struct uuid topic_id)
 {
+    VEC(char *) paths = {0};
+    int64_t bytes = 0;
+    mutex_lock(&rs->shelf->lock);
+    MAP_FOR_EACH (entry, &rs->shelf->replicas) {
+        const struct shelved *it = entry->value;
+        if (it->dir == dir && uuid_equal(it->key.topic_id, topic_id))
+            vec_push(&paths, mem_strdup(it->path));
+    }
+    mutex_unlock(&rs->shelf->lock);
+    FOR_EACH (path, paths.items, paths.count) {
+        int64_t size = partition_folder_log_bytes(rs->dirs[dir].fs, *path);
+        bytes += MAX(size, 0);
+        free(*path);
+    }
+    vec_deinit(&paths);
+    return bytes;
+}
+
+int64_t shelf_give_up(struct replicas *rs, int dir, struct uuid topic_id, int64_t bytes_min)
+{
+    if (topic_bytes(rs, dir, topic_id) < bytes_min)
+        return -1;
     const struct fs *fs = rs->dirs[dir].fs;
     struct shelf *s = rs->shelf;
     struct taken taken = {0};

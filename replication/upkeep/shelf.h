@@ -27,8 +27,9 @@ void shelf_sort_out(struct replicas *rs,
  * as it was left. This reads the disk, and waits a while for a shelf_put(): -EAGAIN. */
 int64_t shelf_report(struct replicas *rs, struct uuid topic_id, int32_t index,
                      struct log_report *out) MUST_CHECK;
-/* Deletes a topic's replicas in one log folder now. Returns their bytes; -1: it has none. */
-int64_t shelf_give_up(struct replicas *rs, int dir, struct uuid topic_id);
+/* Deletes a topic's replicas in one log folder now. Returns their bytes. -1: their records have
+ * fewer than `bytes_min`, which is at least 1, and they stay. */
+int64_t shelf_give_up(struct replicas *rs, int dir, struct uuid topic_id, int64_t bytes_min);
 
 /* --- For replication/ only --- */
 

@@ -22,6 +22,8 @@
 #define UNTIL_MS_MAX 253402300799000 /* the last second with a year of four digits */
 /* A disk runs short when less than a tenth of it is free, and less than this. */
 #define SHORT_BYTES ((int64_t)4 << 30)
+/* Less is not worth the end of a topic whose other records are in the store. */
+#define TIERED_BYTES_MIN (1 << 20)
 
 static const struct timeval TURN = {.tv_sec = 1};
 
@@ -114,7 +116,8 @@ static void give_up(struct purger *p, int dir, int64_t bytes)
         struct image *now = quorum_image(p->parts.quorum);
         bool still = image_find_deleted(now, row->id) != NULL;
         image_unref(now);
-        int64_t freed = still ? shelf_give_up(p->parts.replicas, dir, row->id) : -1;
+        int64_t worth = row->tiered ? TIERED_BYTES_MIN : 1;
+        int64_t freed = still ? shelf_give_up(p->parts.replicas, dir, row->id, worth) : -1;
         if (freed < 0)
             continue;
         LOG_WARN("gave up the replicas of a deleted topic",

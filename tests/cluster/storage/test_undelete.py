@@ -260,8 +260,25 @@ def test_a_store_with_its_records_is_not_given_up(make_cluster, tmp_path):
     assert "No topic has records there" not in cluster.log(1)
 
 
-def test_a_disk_that_runs_short_gives_it_up(make_cluster):
-    cluster = make_cluster(1, **KEPT)
+def test_a_queue_comes_back_although_its_group_was_deleted(shared):
+    queue = Queue(shared, "orphan")
+    queue.produce(5)
+    with queue.member() as member:
+        member.take()
+        assert member.ack((0, 1, ACCEPT)) == 0
+    delete(shared, "orphan")
+    run(shared, "group delete orphan --yes")
+    run(shared, "topic undelete orphan")
+    with Queue(shared, "orphan", start=None, topic="orphan").member() as member:
+        assert member.take().offsets == [2, 3, 4]
+
+
+def test_a_disk_that_runs_short_gives_up_what_helps(make_cluster, tmp_path):
+    cluster = make_cluster(1, **KEPT, **tier_settings(tmp_path / "store"))
+    tier = Tier(cluster, None)
+    write(cluster, tier.create_topic("tiered", replicas=1), "a")
+    tier.await_only_in_store("tiered", 1)
+    delete(cluster, "tiered")
     for topic in "stays", "goes":
         write(cluster, cluster.create_topic(topic, 1, 1), "a")
     delete(cluster, "goes")
@@ -271,7 +288,8 @@ def test_a_disk_that_runs_short_gives_it_up(make_cluster):
     until(lambda: "the disk runs short" in run(cluster, "events -t goes"))
     assert not list(cluster.data(1).glob("goes-*"))
     assert "nothing was changed" in run(cluster, "topic undelete goes", 1)
-    assert values(cluster, "stays") == ["a"]
+    run(cluster, "topic undelete tiered")
+    assert values(cluster, "stays") == values(cluster, "tiered") == ["a"]
 
 
 def test_a_backup_has_undeleted_topics_and_no_deleted_ones(make_cluster, tmp_path):
