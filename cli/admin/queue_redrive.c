@@ -12,9 +12,10 @@
 #include "proto/base/map.h"
 #include "proto/client/redrive.h"
 
-#define STEP_MAX    1000 /* letters between two commits */
-#define WAIT_MS     200
-#define PATIENCE_MS 30000
+#define STEP_MAX       1000 /* letters between two commits */
+#define WAIT_MS        200
+#define PATIENCE_MS    30000
+#define TOPIC_RESOURCE 2
 
 struct redrive {
     struct cluster *c;
@@ -184,6 +185,31 @@ static int16_t on_find(void *arg, const struct letter_source *source, struct uui
         if (interrupts_seen() != 0 || !cluster_again(err, deadline_ms))
             return err;
     }
+}
+
+/* A user who may not see the settings is told so, and goes on as if the topic were a new one. */
+static int16_t on_origins(void *arg, const struct letter_source *source, struct slice *out)
+{
+    struct redrive *r = arg;
+    struct slice key = SLICE(REDRIVE_ORIGINS);
+    struct describe_configs_resource topic = {.resource_type = TOPIC_RESOURCE,
+                                              .resource_name = source->topic,
+                                              .configuration_keys = &key,
+                                              .configuration_keys_count = 1};
+    struct describe_configs_request in = {.resources = &topic, .resources_count = 1};
+    struct describe_configs_response answer;
+    if (cluster_ask(r->c, NULL, API_DESCRIBE_CONFIGS, INT16_MAX, &in, &answer) != STATUS_DONE ||
+        answer.results_count != 1)
+        return ERR_NETWORK_EXCEPTION;
+    if (answer.results->error_code != ERR_TOPIC_AUTHORIZATION_FAILED) {
+        *out = answer.results->configs_count == 1 ? answer.results->configs->value : SLICE_NULL;
+        return answer.results->error_code;
+    }
+    say(STATUS_DONE,
+        "topic " SLICE_FMT " is newer than some letters. If it was restored, their redrive needs "
+        "DESCRIBE_CONFIGS on it",
+        SLICE_ARG(source->topic));
+    return ERR_NONE;
 }
 
 static int16_t on_ask(void *arg, const struct letter_source *source,
@@ -361,8 +387,12 @@ int run_queue_redrive(struct cluster *c, const struct args *a)
                         .turn = redrive_turn_new(),
                         .rate = 1000,
                         .count_max = INT64_MAX};
-    r.driver = (struct redriver){
-        .group = r.group, .find = on_find, .ask = on_ask, .produce = on_produce, .arg = &r};
+    r.driver = (struct redriver){.group = r.group,
+                                 .find = on_find,
+                                 .ask = on_ask,
+                                 .produce = on_produce,
+                                 .origins = on_origins,
+                                 .arg = &r};
     arena_init(&r.names, 0);
     int status = redrive(&r, a);
     vec_deinit(&r.letters);

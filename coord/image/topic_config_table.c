@@ -94,6 +94,10 @@ const struct topic_config topic_configs[] = {
      "Whether switching tiered storage off deletes what it holds.", false},
     {"remote.storage.enable", CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
      "Whether this topic uses tiered storage.", false},
+    {"restored.from", CONFIG_STRING, "", NULL, 0, 0, NULL,
+     "Ids of former topics whose records this one has, each with the time of its backup. A redrive "
+     "of their dead letters reads it.",
+     true},
     {"retention.bytes", CONFIG_LONG, "-1", "log.retention.bytes", I64_MIN, I64_MAX, NULL,
      "Size of a partition above which its oldest segments are deleted; -1 means no limit.", false},
     {"retention.ms", CONFIG_LONG, "604800000",

@@ -1,9 +1,12 @@
 /* See redrive.h. */
 #include "proto/client/redrive.h"
 
+#include <stdio.h>
+
 #include "proto/base/rng.h"
 #include "proto/base/vec.h"
 #include "proto/errors.h"
+#include "proto/text/names.h"
 
 /* The letters about one partition. */
 struct turn {
@@ -55,22 +58,57 @@ static int16_t offsets_ask(struct turn *t, int32_t first, int32_t count)
     return err != ERR_NONE ? err : offsets_ask(t, first + count / 2, count - count / 2);
 }
 
+/* After the backup, the former topic may have had other records at the offsets of this one. */
+bool redrive_letter_is_in(const struct redrive_letter *l, struct uuid topic_id,
+                          struct slice origins)
+{
+    bool is_in = letter_source_is_in(&l->source, topic_id);
+    for (struct slice origin, id_text;
+         !is_in && origins.size > 0 && names_next(&origins, &origin);) {
+        char ms[24];
+        struct uuid id;
+        if (!slice_next(&origin, '@', &id_text) || uuid_from_text(id_text, &id) != 0)
+            continue;
+        snprintf(ms, sizeof(ms), SLICE_FMT, SLICE_ARG(origin));
+        is_in = uuid_equal(id, l->source.topic_id) && l->timestamp_ms <= strtoll(ms, NULL, 10);
+    }
+    return is_in;
+}
+
+/* Puts the letters about records of this topic first, and counts them. */
+static int32_t letters_sort_out(struct turn *t, struct slice origins)
+{
+    int32_t count = 0;
+    FOR_EACH (l, t->letters.items, t->letters.count) {
+        const struct redrive_letter *own = *l;
+        if (!redrive_letter_is_in(own, t->topic_id, origins))
+            continue;
+        *l = t->letters.items[count];
+        t->offsets.items[count] = own->source.offset;
+        t->letters.items[count++] = own;
+    }
+    return count;
+}
+
 /* If the topic was created anew, the leader only tells whether the group reads it. So no letter
  * gets a copy into any other topic. */
 static int16_t turn_run(struct turn *t)
 {
     struct redriver *r = t->r;
     const struct letter_source *source = r->failed = &t->letters.items[0]->source;
+    struct slice origins = SLICE_NULL;
     int16_t err = r->find(r->arg, source, &t->topic_id);
-    bool same = letter_source_is_in(source, t->topic_id);
+    if (err == ERR_NONE && !letter_source_is_in(source, t->topic_id))
+        err = r->origins(r->arg, source, &origins);
+    int32_t own = letters_sort_out(t, origins);
     if (err == ERR_NONE)
-        err = offsets_ask(t, 0, same ? (int32_t)t->letters.count : 0);
+        err = offsets_ask(t, 0, own);
     if (err == ERR_GROUP_ID_NOT_FOUND) {
         r->gone += (int64_t)t->letters.count;
         return ERR_NONE;
     }
-    FOR_EACH (l, t->letters.items, err == ERR_NONE && !same ? t->letters.count : 0)
-        gone_note(t, *l);
+    for (size_t i = (size_t)own; err == ERR_NONE && i < t->letters.count; i++)
+        gone_note(t, t->letters.items[i]);
     if (err == ERR_NONE && t->copies.count > 0)
         err = r->produce(r->arg, t->copies.items, t->copies.count);
     r->copied += err == ERR_NONE ? (int64_t)t->copies.count : 0;

@@ -10,6 +10,10 @@
 #define REDRIVE_SUFFIX       ".redrive"
 #define REDRIVE_RETENTION_MS (100 * 365 * 86400000LL)
 
+/* A setting of a restored topic: a list of ID@MS. It has the records that the topic with this id
+ * had at that time, at the same offsets. */
+#define REDRIVE_ORIGINS "restored.from"
+
 /* Whether a letter's copy is produced if its record is gone. With COPIES_ONLY, the records that
  * are there are left alone, and nothing is committed. */
 enum redrive_copies { COPIES_NONE, COPIES_ALSO, COPIES_ONLY };
@@ -32,6 +36,8 @@ struct redriver {
                    const struct redrive_shares_request *in, struct redrive_shares_response *out);
     /* The letters are about one partition, which gets their copies. */
     int16_t (*produce)(void *arg, const struct redrive_letter *letters, size_t count);
+    /* Gives REDRIVE_ORIGINS of the topic that has the source's name now. */
+    int16_t (*origins)(void *arg, const struct letter_source *source, struct slice *out);
     void *arg;
 
     int64_t reopened, copied;
@@ -40,6 +46,10 @@ struct redriver {
     int64_t copyable_ms;                /* the time of the oldest such letter */
     const struct letter_source *failed; /* after an error */
 };
+
+/* Whether the letter is about a record of the topic with this id and these origins. */
+bool redrive_letter_is_in(const struct redrive_letter *l, struct uuid topic_id,
+                          struct slice origins);
 
 /* A number for RedriveShares' `turn`. */
 int64_t redrive_turn_new(void);

@@ -28,6 +28,18 @@ static int16_t on_find(void *call, const struct letter_source *source, struct uu
     return spot_leader(&to) < 0 ? ERR_LEADER_NOT_AVAILABLE : ERR_NONE;
 }
 
+static struct slice origins_of(struct call *c, const struct letter_source *source)
+{
+    const struct image_topic *topic = spot_of(c, source).topic;
+    return topic != NULL ? image_topic_config(topic, SLICE(REDRIVE_ORIGINS)) : SLICE_NULL;
+}
+
+static int16_t on_origins(void *call, const struct letter_source *source, struct slice *out)
+{
+    *out = origins_of(call, source);
+    return ERR_NONE;
+}
+
 static int16_t on_ask(void *call, const struct letter_source *source,
                       const struct redrive_shares_request *in, struct redrive_shares_response *out)
 {
@@ -74,7 +86,7 @@ static size_t letters_redrive(struct topic_search *h, struct redriver *r, bool d
             continue;
         all[count++] = l;
         r->gone += dry_run && (on_find(c, &l.source, &id) == ERR_GROUP_ID_NOT_FOUND ||
-                               !letter_source_is_in(&l.source, id));
+                               !redrive_letter_is_in(&l, id, origins_of(c, &l.source)));
     }
     int16_t err = !dry_run && call_ok(c) ? redrive_letters(r, all, count) : ERR_NONE;
     call_check(c, err, redrive_error_text(err));
@@ -144,7 +156,7 @@ void route_redrive(struct call *c)
     const struct json *after = argument(c, "after");
     struct position from = argument_position(c, "from", false);
     int copies = argument_choice(c, "copies", "none, also, only");
-    struct redriver r = {group, MAX(copies, 0), on_find, on_ask, on_produce, .arg = c};
+    struct redriver r = {group, MAX(copies, 0), on_find, on_ask, on_produce, on_origins, .arg = c};
     struct group_facts place =
         facts_of(c, arena_printf(&c->arena, SLICE_FMT REDRIVE_SUFFIX, SLICE_ARG(group)));
     bool goes_on = from.kind == POSITION_NONE && call_may(c, ACL_GROUP, group, ACL_READ);
