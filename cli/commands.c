@@ -18,42 +18,59 @@ static const struct option BACKUP[] = {
     {0, "link-dest", "EARLIER_BACKUP", "hard-link the segments that this backup has already"}, {0}};
 #define STORE_CONFIG                                                                               \
     0, "store-config", "FILE", "remote.storage.* settings for the URL, such as keys"
-#define AT_TIME 0, "at", "TIME", "the last one up to then: 2026-02-14T10:30, -2h or now"
-#define OWNER   0, "owner", "NUMBER", "which of two clusters with one cluster.id"
+#define AT_TIME     0, "at", "TIME", "the last one up to then: 2026-02-14T10:30, -2h or now"
+#define OWNER       0, "owner", "NUMBER", "which of two clusters with one cluster.id"
+#define OF_CLUSTER  0, "cluster", "ID", "which cluster, if the URL has several"
+#define KEEP        0, "keep", "COUNT", "keep this many, and the last whole one of each history"
+#define ACCEPT_LOSS 0, "accept", "NAME,NAME", "give up what a refusal has named; repeatable"
 static const struct option BACKUP_CREATE[] = {
-    {0, "keep", "COUNT", "afterwards, delete all but this many backups"},
+    {KEEP},
     {0, "full", NULL, "copy everything, also what the last backup has"},
     {STORE_CONFIG},
     {0}};
 static const struct option BACKUP_LIST[] = {
     {0, "json", NULL, "print one JSON object per line"}, {STORE_CONFIG}, {0}};
-static const struct option BACKUP_VERIFY[] = {{AT_TIME}, {STORE_CONFIG}, {OWNER}, {0}};
+static const struct option BACKUP_PRUNE[] = {
+    {KEEP},
+    {0, "delete", "TIME", "delete the backup that `backup list` shows with this time"},
+    {0, "dry-run", NULL, "only say what would be deleted"},
+    {OF_CLUSTER},
+    {STORE_CONFIG},
+    {0}};
+static const struct option BACKUP_VERIFY[] = {
+    {AT_TIME}, {OF_CLUSTER}, {STORE_CONFIG}, {OWNER}, {0}};
 static const struct option TOPIC_RESTORE[] = {
     {0, "as", "NAME", "give it another name"},
     {AT_TIME},
     {0, "dry-run", NULL, "only read and check its records"},
     {'r', "replicas", "COUNT", "default: as many as it had"},
     {'c', "config", "KEY=VALUE", "replace one of its settings; repeatable"},
-    {0, "skip-damaged", NULL, "end a damaged log before its damage, instead of failing"},
-    {0, "uncut", NULL, "keep transactions that are newer than the metadata"},
+    {ACCEPT_LOSS},
+    {OF_CLUSTER},
     {STORE_CONFIG},
     {OWNER},
+    {0, "skip-damaged", NULL, "the same as --accept damaged"},
+    {0, "uncut", NULL, "the same as --accept open-transactions"},
     {0}};
 static const struct option RESTORE[] = {
     {AT_TIME},
     {0, "dry-run", NULL, "read everything, and only say what would come back"},
-    {0, "accept-loss", NULL, "give up newer records in the tier's store"},
-    {0, "store-lost", NULL, "the tier's store is gone: take all records from the backup"},
+    {0, "brokers", "ID,ID", "all brokers of the new cluster, if it has other ones"},
     {0, "nodes", "ID,ID", "restore on these nodes; the first gets the metadata"},
+    {0, "keep-records", "TOPIC,TOPIC", "give these topics retention.ms=-1"},
+    {ACCEPT_LOSS},
+    {0, "read-only", NULL, "rehearse: the cluster never writes to the store of tiered topics"},
+    {OF_CLUSTER},
     {STORE_CONFIG},
     {OWNER},
-    {0, "first", "BACKUP", "the backup that began first; the same on all nodes"},
+    {0, "first", "BACKUP", "the node's backup that began first; the same on all nodes"},
     {0, "with", "BACKUP", "the backup of another node; repeatable"},
-    {0, "uncut", NULL, "keep transactions that are newer than the metadata"},
-    {0, "uncut-compacted", NULL, "keep them only where a cut could lose compacted keys"},
-    {0, "skip-damaged", NULL, "end a damaged log before its damage, instead of failing"},
-    {0, "read-only", NULL, "rehearse: the cluster never writes to the store of tiered topics"},
-    {0, "take-store", NULL, "take that store over, although the former cluster still runs"},
+    {0, "skip-damaged", NULL, "the same as --accept damaged"},
+    {0, "accept-loss", NULL, "the same as --accept newer-records"},
+    {0, "store-lost", NULL, "the same as --accept lost-store"},
+    {0, "take-store", NULL, "the same as --accept running-cluster"},
+    {0, "uncut", NULL, "the same as --accept open-transactions"},
+    {0, "uncut-compacted", NULL, "the same as --accept compacted-transactions"},
     {0}};
 static const struct option TIER_VERIFY[] = {
     {0, "read", NULL, "also download each object, and check its checksums"}, {0}};
@@ -681,8 +698,10 @@ const struct cli_command COMMAND_TABLE[] = {
      "Saves the whole cluster to a folder or a bucket.\n"
      "URL is a path, or s3://BUCKET/PREFIX. It copies only what is new. See docs/backup.md.",
      run_backup_create, CONNECTED},
-    {"backup", "list", "URL", 1, 1, BACKUP_LIST, "Lists the times that can be restored.",
+    {"backup", "list", "URL", 1, 1, BACKUP_LIST, "Lists the backups, with their sizes and states.",
      run_backup_list, ON_NODE},
+    {"backup", "prune", "URL", 1, 1, BACKUP_PRUNE, "Deletes old backups.", run_backup_prune,
+     ON_NODE},
     {"backup", "verify", "FOLDER|URL", 1, 1, BACKUP_VERIFY,
      "Reads a whole backup, and lists what is damaged.", run_backup_verify, ON_NODE},
     {"backup", NULL, "FILE.properties FOLDER", 2, 2, BACKUP,

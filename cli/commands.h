@@ -13,11 +13,12 @@ int run_secrets(struct cluster *c, const struct args *a);
 /* node/backup_command.c */
 int run_backup(struct cluster *c, const struct args *a);
 int run_backup_verify(struct cluster *c, const struct args *a);
-int run_backup_list(struct cluster *c, const struct args *a);
 int run_restore(struct cluster *c, const struct args *a);
 int run_tier_verify(struct cluster *c, const struct args *a);
-/* node/backup_create.c, node/topic_restore.c */
+/* node/backup_create.c, node/backup_list.c, node/topic_restore.c */
 int run_backup_create(struct cluster *c, const struct args *a);
+int run_backup_list(struct cluster *c, const struct args *a);
+int run_backup_prune(struct cluster *c, const struct args *a);
 int run_topic_restore(struct cluster *c, const struct args *a);
 /* tier.c */
 int run_tier_status(struct cluster *c, const struct args *a);

@@ -1,35 +1,52 @@
 /* Checks of topics. */
 #include "cli/admin/doctor.h"
 
+#include <stdio.h>
+
+#include "coord/image/restore_marks.h"
 #include "proto/spread.h"
 
 #define RESOURCE_TOPIC 2
 
-/* Asks for min.insync.replicas of all topics, in the order of `m`. */
-static int minimums_ask(struct doctor *d, const struct metadata_response *m, int *minimums)
+struct topic_facts {
+    int minimum; /* min.insync.replicas */
+    int unfinished_marks;
+};
+
+static void facts_take(struct topic_facts *facts, struct slice name, struct slice value)
+{
+    char digits[24];
+    snprintf(digits, sizeof(digits), SLICE_FMT, SLICE_ARG(value));
+    if (slice_equals_text(name, "min.insync.replicas") && value.size > 0)
+        facts->minimum = (int)strtol(digits, NULL, 10);
+    facts->unfinished_marks +=
+        (slice_equals_text(name, "max.message.bytes") && slice_equals_text(value, "0")) ||
+        (slice_equals_text(name, UNFINISHED_SETTING) && slice_equals_text(value, UNFINISHED_VALUE));
+}
+
+/* Asks for the settings of all topics, in the order of `m`. */
+static int facts_ask(struct doctor *d, const struct metadata_response *m, struct topic_facts *facts)
 {
     struct cluster *c = d->cluster;
-    struct slice key = SLICE("min.insync.replicas");
+    struct slice keys[] = {SLICE("min.insync.replicas"), SLICE("max.message.bytes"),
+                           SLICE(UNFINISHED_SETTING)};
     struct describe_configs_request in = {.resources_count = m->topics_count};
     struct describe_configs_response out;
     in.resources = describe_configs_resource_array(&c->arena, m->topics_count);
     for (int32_t i = 0; i < m->topics_count; i++) {
         in.resources[i].resource_type = RESOURCE_TOPIC;
         in.resources[i].resource_name = m->topics[i].name;
-        in.resources[i].configuration_keys = &key;
-        in.resources[i].configuration_keys_count = 1;
-        minimums[i] = 1;
+        in.resources[i].configuration_keys = keys;
+        in.resources[i].configuration_keys_count = ARRAY_COUNT(keys);
+        facts[i] = (struct topic_facts){.minimum = 1};
     }
     int status = m->topics_count > 0
                      ? cluster_ask(c, NULL, API_DESCRIBE_CONFIGS, INT16_MAX, &in, &out)
                      : STATUS_DONE;
     for (int32_t i = 0; status == STATUS_DONE && i < m->topics_count; i++)
-        if (i < out.results_count && out.results[i].configs_count == 1 &&
-            slice_equal(out.results[i].resource_name, m->topics[i].name)) {
-            char *digits = slice_to_text(out.results[i].configs->value);
-            minimums[i] = digits != NULL ? (int)strtol(digits, NULL, 10) : 1;
-            free(digits);
-        }
+        if (i < out.results_count && slice_equal(out.results[i].resource_name, m->topics[i].name))
+            FOR_EACH (it, out.results[i].configs, out.results[i].configs_count)
+                facts_take(&facts[i], it->name, it->value);
     return status;
 }
 
@@ -96,11 +113,16 @@ int doctor_topics(struct doctor *d, const struct metadata_response *m)
         {FINDING_NOTE, "replicas",
          "there is only one replica, so a disk failure loses the records"}};
     struct doctor_names names[KINDS] = {0};
-    int *minimums = arena_need(&d->cluster->arena, sizeof(int) * ((size_t)m->topics_count + 1));
-    int status = minimums_ask(d, m, minimums);
+    struct doctor_names unfinished = {
+        .hint = "If that command no longer runs, delete the topic, and restore it again."};
+    struct topic_facts *facts =
+        arena_need(&d->cluster->arena, sizeof(*facts) * ((size_t)m->topics_count + 1));
+    int status = facts_ask(d, m, facts);
     bool well = d->current;
     for (int32_t i = 0; i < m->topics_count && status == STATUS_DONE; i++) {
-        int kind = kind_of(&m->topics[i], minimums[i], m->brokers_count);
+        int kind = kind_of(&m->topics[i], facts[i].minimum, m->brokers_count);
+        if (facts[i].unfinished_marks == 2)
+            doctor_names_add(&unfinished, m->topics[i].name);
         if (kind < KINDS)
             doctor_names_add(&names[kind], m->topics[i].name);
         well = well && kind > BEHIND;
@@ -110,6 +132,8 @@ int doctor_topics(struct doctor *d, const struct metadata_response *m)
                     m->topics_count);
     for (int i = 0; i < KINDS; i++)
         doctor_names_tell(d, TEXTS[i].finding, TEXTS[i].check, &names[i], TEXTS[i].what);
+    doctor_names_tell(d, FINDING_BAD, "restore", &unfinished,
+                      "`millrace topic restore` has not finished, so records are missing");
     racks_check(d, m);
     return status;
 }

@@ -4,7 +4,6 @@
 #include "broker/core/requests/descriptors.h"
 #include "broker/features/backup/backup.h"
 #include "broker/features/backup/from_store.h"
-#include "broker/features/backup/moment.h"
 #include "broker/features/backup/tier_verify.h"
 #include "broker/features/backup/verify.h"
 #include "broker/node.h"
@@ -13,8 +12,7 @@
 #include "cli/node/knock.h"
 #include "cli/node/node_file.h"
 #include "cli/node/store_options.h"
-#include "cli/output/table.h"
-#include "proto/base/json.h"
+#include "cli/output/say.h"
 #include "proto/base/logging.h"
 #include "proto/text/names.h"
 
@@ -40,13 +38,19 @@ int run_backup(struct cluster *c, const struct args *a)
 /* The backup of one node has none of the choices of a store. */
 static int refuse_store_options(const struct args *a, const char *dir)
 {
-    static const char *const NAMES[] = {"at",    "dry-run",      "accept-loss", "nodes",
-                                        "owner", "store-config", "store-lost"};
+    static const char *const NAMES[] = {"at",         "dry-run",     "accept-loss", "nodes",
+                                        "brokers",    "cluster",     "owner",       "store-config",
+                                        "store-lost", "keep-records"};
+    static const char *const LOSSES[] = {"incomplete", "newer-records", "lost-store",
+                                         "unchecked-store"};
     FOR_EACH (name, NAMES, ARRAY_COUNT(NAMES))
         if (arg(a, *name) != NULL)
             return say(STATUS_USAGE,
                        "--%s needs what `millrace backup create` wrote, and %s does not have that",
                        *name, dir);
+    FOR_EACH (name, LOSSES, ARRAY_COUNT(LOSSES))
+        if (restore_accepts(a, *name))
+            return say(STATUS_USAGE, "--accept %s is not for the backup of one node", *name);
     return STATUS_DONE;
 }
 
@@ -63,40 +67,6 @@ int run_backup_verify(struct cluster *c, const struct args *a)
     int rc = store_config_read(&config, a) ?: restore_choice_read(&restore.choice, a);
     if (rc == 0)
         rc = from_store_run(&config, &restore);
-    config_deinit(&config);
-    return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
-}
-
-static void points_print(const struct moment *m, bool json)
-{
-    struct table table = {.heads = "TIME|KIND"};
-    const char *kind = m->is_backup ? "backup" : "restore point";
-    FOR_EACH (o, m->all.list.items, m->all.list.count) {
-        struct buffer b = {0};
-        char time[32];
-        time_text(o->written_ms, time);
-        if (!o->is_tail && json) {
-            json_open(&b, '{');
-            json_key_text(&b, "time", slice_from_text(time));
-            json_key_text(&b, "kind", slice_from_text(kind));
-            json_end(&b);
-        } else if (!o->is_tail) {
-            table_add(&table, "%s", time);
-            table_add(&table, "%s", kind);
-        }
-    }
-    if (!json)
-        table_print(&table);
-}
-
-int run_backup_list(struct cluster *c, const struct args *a)
-{
-    struct moment m = {0};
-    struct config config;
-    int rc = store_config_read(&config, a) ?: moment_find(&m, &config, a->words.items[0]);
-    if (rc == 0)
-        points_print(&m, c->json);
-    moment_deinit(&m);
     config_deinit(&config);
     return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
@@ -122,16 +92,19 @@ static int take_over(const struct config *c, const char *file)
     return rc;
 }
 
-static int nodes_read(struct restore_options *o, const char *list)
+static int ids_read(struct restore_ids *ids, const struct args *a, const char *option)
 {
-    struct slice rest = slice_from_text(list), word;
+    struct slice rest = slice_from_text(arg(a, option)), word;
     while (names_next(&rest, &word)) {
         char text[24];
         int32_t id;
         snprintf(text, sizeof(text), SLICE_FMT, SLICE_ARG(word));
         if (word_number(text, INT32_MAX, "node id", &id) != STATUS_DONE)
             return STATUS_USAGE;
-        vec_push(&o->nodes, id);
+        FOR_EACH (earlier, ids->list.items, ids->list.count)
+            if (*earlier == id && strcmp(option, "brokers") == 0)
+                return say(STATUS_USAGE, "--brokers has broker %d twice", id);
+        vec_push(&ids->list, id);
     }
     return STATUS_DONE;
 }
@@ -142,10 +115,13 @@ static int restore_from_store(const struct config *c, struct restore_options *o,
     struct config store;
     const char *id = config_text(c, CONFIG_CLUSTER_ID);
     int rc = restore_choice_read(&o->choice, a);
-    o->choice.cluster_id = id != NULL && *id != '\0' ? id : NULL;
-    if (rc == 0 && arg(a, "nodes") != NULL)
-        rc = nodes_read(o, arg(a, "nodes"));
-    if (rc == 0 && o->nodes.count > 1 && arg(a, "at") != NULL && arg(a, "at")[0] == '-')
+    if (id != NULL && *id != '\0' && strcmp(id, o->choice.cluster_id ?: id) != 0)
+        rc = say(STATUS_USAGE, "--cluster is not the cluster.id in the node's file, %s", id);
+    if (id != NULL && *id != '\0')
+        o->choice.cluster_id = id;
+    if (rc == 0)
+        rc = ids_read(&o->nodes, a, "nodes") ?: ids_read(&o->brokers, a, "brokers");
+    if (rc == 0 && o->nodes.list.count > 1 && arg(a, "at") != NULL && arg(a, "at")[0] == '-')
         rc = say(STATUS_USAGE,
                  "--at %s would be another time on each of --nodes. Name one from `millrace backup "
                  "list`",
@@ -159,7 +135,8 @@ static int restore_from_store(const struct config *c, struct restore_options *o,
     if (o->store != NULL)
         config_deinit(&store);
     o->store = NULL;
-    vec_deinit(&o->nodes);
+    vec_deinit(&o->nodes.list);
+    vec_deinit(&o->brokers.list);
     return rc;
 }
 
@@ -167,21 +144,26 @@ int run_restore(struct cluster *c, const struct args *a)
 {
     struct restore_options restore = {.take_over = take_over,
                                       .answers = knock_is_answered,
-                                      .takes_store = arg(a, "take-store") != NULL,
+                                      .takes_store = restore_accepts(a, "running-cluster"),
                                       .dir = a->words.items[1],
                                       .dry_run = arg(a, "dry-run") != NULL,
-                                      .accepts_loss = arg(a, "accept-loss") != NULL,
-                                      .store_is_lost = arg(a, "store-lost") != NULL,
+                                      .accepts_loss = restore_accepts(a, "newer-records"),
+                                      .store_is_lost = restore_accepts(a, "lost-store"),
+                                      .trusts_store = restore_accepts(a, "unchecked-store"),
+                                      .kept = arg(a, "keep-records"),
                                       .first = arg(a, "first"),
-                                      .uncut = arg(a, "uncut") != NULL,
-                                      .uncut_compacted = arg(a, "uncut-compacted") != NULL,
+                                      .uncut = restore_accepts(a, "open-transactions"),
+                                      .uncut_compacted =
+                                          restore_accepts(a, "compacted-transactions"),
                                       .read_only = arg(a, "read-only") != NULL,
-                                      .skip_damaged = arg(a, "skip-damaged") != NULL};
+                                      .skip_damaged = restore_accepts(a, "damaged")};
     struct config config;
     const char *other;
     (void)c;
     if (restore.read_only && restore.takes_store)
-        return say(STATUS_USAGE, "use either --read-only or --take-store");
+        return say(STATUS_USAGE, "use either --read-only or --accept running-cluster");
+    if (restore_accepts_check(a) != STATUS_DONE)
+        return STATUS_USAGE;
     for (size_t at = 0; (other = arg_next(a, "with", &at)) != NULL;)
         vec_push(&restore.with, other);
     prepare();

@@ -6,13 +6,15 @@
  * So no log is older than the metadata. The state of queues ends at the first ends instead: a job
  * counts as finished only if the backup has all that its worker wrote.
  *
- * A round does not count if the cluster may have removed something for a reason that is newer than
- * the metadata: a topic, old records, or values of compacted keys. The next round reads only what
- * has come since, so rounds get shorter.
+ * A round is repeated if the cluster may have removed something for a reason that is newer than the
+ * metadata: a topic, old records, or values of compacted keys. The next round asks only for logs
+ * that have grown, so rounds get short. The last round counts in any case. What it lacks is noted
+ * in the backup, which is incomplete then.
  */
 #include <errno.h>
 #include <sys/stat.h>
 
+#include "broker/features/backup/catalog.h"
 #include "broker/features/backup/saving.h"
 #include "broker/features/tier/store/seal.h"
 #include "cli/commands.h"
@@ -26,13 +28,15 @@
 #include "proto/text/progress.h"
 
 #define ROUNDS_MAX     20
+#define ROUNDS_FEW     10 /* for what more rounds would hardly mend */
+#define STARTS_MAX     5  /* times that one round follows the start of a log */
 #define FETCH_BYTES    (8 << 20)
 #define FETCH_VERSION  13 /* the first one that names a topic by its id */
 #define FETCH_WAIT_MS  500
 #define SETTLE_MS      2000
 #define OUTDATED_BYTES (16 << 20) /* of a compacted log, which are not worth a new copy */
 #define METADATA_MS    600000
-#define AGAIN          (-1) /* beside the exit statuses: this round does not count */
+#define AGAIN          (-1) /* beside the exit statuses: try once more */
 
 struct creating {
     struct cluster *c;
@@ -41,19 +45,24 @@ struct creating {
     struct point_file file;
     int64_t taken_ms;
     struct map starts, before, ends; /* struct piece_key -> struct place */
-    char changed[320];               /* why this round does not count; "": it does */
+    int round, rounds_wanted;
+    bool has_begun, is_full;
+    int64_t keep;
+    int16_t given_up_for; /* the last error with which a log was given up */
+    int status;           /* for that error */
 };
 
-static int again(struct creating *k, struct slice topic, const char *why)
+static void lack_note(struct creating *k, struct saved_log *log, enum manifest_lack lack,
+                      int rounds)
 {
-    snprintf(k->changed, sizeof(k->changed), SLICE_FMT " %s", SLICE_ARG(topic), why);
-    return AGAIN;
+    log->manifest.lack = lack ?: log->manifest.lack;
+    k->rounds_wanted = MAX(k->rounds_wanted, rounds);
 }
 
 /* --- Offsets and metadata --- */
 
 /* ListOffsets names topics. The ids are from before it, and must be the same afterwards. */
-static int offsets_read(struct creating *k, int64_t timestamp, struct map *out)
+static int offsets_read(struct creating *k, int64_t timestamp, int64_t wait_ms, struct map *out)
 {
     struct metadata_response m, after;
     struct place *places;
@@ -63,7 +72,7 @@ static int offsets_read(struct creating *k, int64_t timestamp, struct map *out)
         return status;
     size_t count = places_of(k->c, &m, &places);
     places_ask_for(places, count, timestamp);
-    if ((count > 0 && (status = offsets_ask(k->c, places, count, 0, SETTLE_MS)) != STATUS_DONE) ||
+    if ((count > 0 && (status = offsets_ask(k->c, places, count, 0, wait_ms)) != STATUS_DONE) ||
         (status = cluster_metadata(k->c, NULL, -1, &after)) != STATUS_DONE)
         return status;
     FOR_EACH (topic, after.topics, after.topics_count)
@@ -73,9 +82,7 @@ static int offsets_read(struct creating *k, int64_t timestamp, struct map *out)
     FOR_EACH (topic, m.topics, m.topics_count)
         for (int32_t i = 0; i < topic->partitions_count; i++, places++) {
             struct piece_key key = {topic->topic_id, places->partition};
-            if (places->error_code != ERR_NONE)
-                status = again(k, topic->name, "has a partition without a leader");
-            else if (map_find(&ids, MAP_KEY(topic->topic_id)) != NULL)
+            if (map_find(&ids, MAP_KEY(topic->topic_id)) != NULL)
                 map_put(out, MAP_KEY(key), places);
         }
     map_deinit(&ids);
@@ -93,7 +100,7 @@ static int metadata_download(struct creating *k, FILE *to, bool *sealed)
         if (channel_ask(k->c->first, API_COPY_METADATA, 0, &in, &arena, &out, METADATA_MS) != 0)
             status = say(STATUS_UNREACHED, "the broker did not send the cluster's metadata");
         else if (out.error_code == ERR_SNAPSHOT_NOT_FOUND)
-            status = again(k, SLICE("another backup"), "runs");
+            status = AGAIN;
         else if (out.error_code == ERR_POLICY_VIOLATION)
             status =
                 say(STATUS_DENIED,
@@ -133,12 +140,6 @@ static int metadata_read(struct creating *k)
     point_file_deinit(&k->file);
     if (point_file_read(k->path, false, &k->file) != 0)
         return say(STATUS_REFUSED, "%s", k->file.reason);
-    const struct point_file *last = &k->saving.last;
-    if (last->generation != k->file.generation ? last->generation > k->file.generation
-                                               : last->applied_index > k->file.applied_index)
-        return say(STATUS_REFUSED,
-                   "the last backup there is ahead of this cluster, which may have "
-                   "started empty with the same cluster.id. Restore it, or add --full");
     return STATUS_DONE;
 }
 
@@ -147,6 +148,7 @@ static int metadata_read(struct creating *k)
 /* One partition. */
 struct copying {
     struct lead lead;
+    int32_t leader_epoch; /* in this round's metadata */
     struct saved_log *log;
     struct arena arena;
     struct slice rest; /* of the last answer */
@@ -185,13 +187,15 @@ static int16_t fetch_once(struct copying *p, int64_t offset, int32_t bytes)
 static int batch_read(struct creating *k, struct copying *p, int64_t offset, int32_t bytes,
                       struct slice *batch, struct batch_header *h)
 {
-    int64_t deadline_ms = clock_monotonic_ms() + LEAD_PATIENCE_MS;
+    int64_t began_ms = clock_monotonic_ms();
     int16_t err = ERR_NONE;
     int found = batch_next(&p->rest, batch, h);
     while (found == 0 && (err = fetch_once(p, offset, bytes)) != ERR_NONE) {
         if (err == ERR_OFFSET_OUT_OF_RANGE || err == ERR_UNKNOWN_TOPIC_ID)
-            return again(k, p->lead.topic, "deletes records faster than they are read");
-        if (!lead_again(&p->lead, err, deadline_ms))
+            return AGAIN;
+        /* A store that is down fails many logs, and must not cost a minute for each. */
+        if (!lead_again(&p->lead, err,
+                        began_ms + (err == k->given_up_for ? SETTLE_MS : LEAD_PATIENCE_MS)))
             break;
     }
     if (err == ERR_NONE && (found ?: batch_next(&p->rest, batch, h)) > 0 &&
@@ -199,9 +203,11 @@ static int batch_read(struct creating *k, struct copying *p, int64_t offset, int
         batch_next_offset(h) > offset)
         return STATUS_DONE;
     progress_clear();
-    return say_refused(err ?: ERR_CORRUPT_MESSAGE, SLICE_NULL,
-                       "no backup was made: " SLICE_FMT "-%d, offset %lld",
-                       SLICE_ARG(p->lead.topic), p->lead.partition, (long long)offset);
+    k->status = say_refused(err ?: ERR_CORRUPT_MESSAGE, SLICE_NULL, SLICE_FMT "-%d, offset %lld",
+                            SLICE_ARG(p->lead.topic), p->lead.partition, (long long)offset);
+    k->given_up_for = err == ERR_OFFSET_NOT_AVAILABLE ? ERR_NONE : err;
+    p->log->is_given_up = true;
+    return AGAIN;
 }
 
 /* What was copied before stays if the log still has its last batch. It may not after a restore, or
@@ -212,6 +218,8 @@ static int check_history(struct creating *k, struct copying *p, int64_t start, i
     struct slice batch;
     struct batch_header h = {0};
     bool same = log->manifest.pieces.count > 0 && log->end_offset <= end;
+    if (same && log->checked_epoch == p->leader_epoch)
+        return STATUS_DONE;
     int status = same ? batch_read(k, p, log->end_offset - 1, 1, &batch, &h) : STATUS_DONE;
     p->rest = SLICE_NULL;
     same = same && h.leader_epoch == log->manifest.last_epoch &&
@@ -219,6 +227,8 @@ static int check_history(struct creating *k, struct copying *p, int64_t start, i
             (h.crc == log->manifest.last_crc && batch_next_offset(&h) == log->end_offset));
     if (status == STATUS_DONE && !same)
         saved_log_clear(log, start);
+    if (status == STATUS_DONE)
+        log->checked_epoch = p->leader_epoch;
     return status;
 }
 
@@ -234,7 +244,7 @@ static int records_copy(struct creating *k, struct copying *p, int64_t start, in
         bool thinned = h.base_offset > log->end_offset || h.records_count <= h.last_offset_delta;
         bool overlaps = h.base_offset < log->end_offset && log->manifest.pieces.count > 0;
         if (thinned || overlaps)
-            again(k, p->lead.topic, "is compacted faster than it is read");
+            lack_note(k, log, LACK_COMPACTED, ROUNDS_MAX);
         /* Compaction may have removed a tombstone whose key has a value in the last backup. */
         if ((thinned && log->is_inherited) || overlaps) {
             saved_log_clear(log, start);
@@ -249,75 +259,164 @@ static int records_copy(struct creating *k, struct copying *p, int64_t start, in
     return status;
 }
 
-static int partition_copy(struct creating *k, struct point_log *of)
+static bool is_of_queues(const struct point_log *of)
+{
+    return slice_equal(slice_from_text(of->topic), QUEUES_TOPIC);
+}
+
+/* NULL: the topic was not there, or the partition had no leader. */
+static const struct place *place_find(const struct map *places, const struct saved_log *log)
+{
+    const struct place *place = map_find(places, MAP_KEY(log->key));
+    return place != NULL && place->error_code == ERR_NONE ? place : NULL;
+}
+
+/* The log begins later than it did before the metadata was taken. That does no harm if all groups
+ * had passed those records, as after a purge of Kafka Streams. A group may not have committed
+ * yet. */
+static bool start_follow(struct creating *k, struct copying *p, const struct point_log *of)
+{
+    struct saved_log *log = p->log;
+    struct place now = {
+        .topic = p->lead.topic, .partition = of->partition, .timestamp = OFFSET_FIRST};
+    if (offsets_ask(k->c, &now, 1, 0, 0) != STATUS_DONE || now.error_code != ERR_NONE)
+        return false;
+    if (now.offset <= log->start_offset)
+        return true;
+    if (of->lowest_commit < now.offset || is_of_queues(of))
+        lack_note(k, log, LACK_OVERTAKEN, ROUNDS_MAX);
+    else if (of->lowest_commit == INT64_MAX)
+        lack_note(k, log, LACK_NONE, ROUNDS_FEW);
+    log->is_hasty = true;
+    saved_log_start_at(log, log->start_offset = now.offset);
+    return true;
+}
+
+static int partition_copy(struct creating *k, const struct point_log *of, const struct place *end)
 {
     struct saved_log *log = saving_log(&k->saving, of);
-    struct slice topic = slice_from_text(of->topic);
-    const struct place *start = map_find(&k->starts, MAP_KEY(log->key));
-    const struct place *before = map_find(&k->before, MAP_KEY(log->key));
-    const struct place *end =
-        slice_equal(topic, QUEUES_TOPIC) ? before : map_find(&k->ends, MAP_KEY(log->key));
-    if (start == NULL || before == NULL || end == NULL)
-        return again(k, topic, "is being created or deleted, or this user may not describe it");
-    of->saved.start_offset = MAX(start->offset, of->start_offset);
-    of->saved.end_before = before->offset;
-    saved_log_start_at(log, of->saved.start_offset);
     if (log->is_inherited && of->compacted &&
         manifest_bytes(&log->manifest) > 2 * log->manifest.whole_bytes + OUTDATED_BYTES)
-        saved_log_clear(log, of->saved.start_offset);
-    struct copying p = {.lead = {k->c, topic, of->partition, end->leader}, .log = log};
+        saved_log_clear(log, log->start_offset);
+    struct copying p = {.lead = {k->c, slice_from_text(of->topic), of->partition, end->leader},
+                        .leader_epoch = of->leader_epoch,
+                        .log = log};
+    int status = AGAIN;
     arena_init(&p.arena, 0);
-    int status = records_copy(k, &p, of->saved.start_offset, end->offset);
-    /* In a long round, retention overtakes most partitions. They must not wait for the next one. */
-    struct place now = *start;
-    if (status == AGAIN && offsets_ask(k->c, &now, 1, 0, 0) == STATUS_DONE &&
-        now.error_code == ERR_NONE) {
-        saved_log_start_at(log, now.offset);
+    for (int i = 0; status == AGAIN && !log->is_given_up && i < STARTS_MAX; i++) {
         p.rest = SLICE_NULL;
-        status = records_copy(k, &p, now.offset, end->offset);
+        if (i == 0 || start_follow(k, &p, of))
+            status = records_copy(k, &p, log->start_offset, end->offset);
     }
     arena_deinit(&p.arena);
+    /* One more round shows whether the whole cluster is gone. */
+    if (status == AGAIN)
+        lack_note(k, log, LACK_UNREADABLE, log->is_given_up ? k->round + 1 : ROUNDS_MAX);
+    return status == AGAIN ? STATUS_DONE : status;
+}
+
+/* --- A round --- */
+
+/* A topic that was created during the round begins at 0, and had no records before. */
+static void log_prepare(struct creating *k, const struct point_log *of)
+{
+    struct saved_log *log = saving_log(&k->saving, of);
+    const struct place *start = place_find(&k->starts, log), *before = place_find(&k->before, log);
+    log->start_offset = MAX(start != NULL ? start->offset : log->start_offset, of->start_offset);
+    log->end_before = before != NULL ? before->offset : log->end_before;
+    log->manifest.lack = LACK_NONE;
+    saved_log_start_at(log, log->start_offset);
+}
+
+static const struct place *end_find(struct creating *k, const struct point_log *of)
+{
+    return place_find(is_of_queues(of) ? &k->before : &k->ends, saving_log(&k->saving, of));
+}
+
+static void log_judge(struct creating *k, const struct point_log *of, bool was_copied)
+{
+    struct saved_log *log = saving_log(&k->saving, of);
+    if (log->is_given_up)
+        lack_note(k, log, LACK_UNREADABLE, 0);
+    else if (!was_copied && map_find(&k->ends, MAP_KEY(log->key)) == NULL)
+        lack_note(k, log, LACK_HIDDEN, ROUNDS_MAX);
+    else if (!was_copied)
+        lack_note(k, log, LACK_OFFLINE, ROUNDS_FEW);
+    if (of->is_unfinished)
+        lack_note(k, log, LACK_UNFINISHED, 0);
+}
+
+/* Logs that delete quickly go first. Those that had no leader get a second chance at the end. */
+static int logs_copy(struct creating *k)
+{
+    size_t count = k->file.logs.count, done = 0;
+    bool *copied = arena_need(&k->c->arena, count + 1);
+    int status = STATUS_DONE;
+    for (size_t i = 0; i < count; i++) {
+        log_prepare(k, &k->file.logs.items[i]);
+        done += copied[i] = saving_log(&k->saving, &k->file.logs.items[i])->is_given_up;
+    }
+    for (int pass = 0; pass < 3 && status == STATUS_DONE && done < count; pass++) {
+        if (pass == 2)
+            status = offsets_read(k, OFFSET_END, SETTLE_MS, &k->ends);
+        for (size_t i = 0; status == STATUS_DONE && i < count; i++) {
+            const struct point_log *of = &k->file.logs.items[i];
+            const struct place *end = end_find(k, of);
+            if (copied[i] || end == NULL || (pass == 0 && !saving_log(&k->saving, of)->is_hasty))
+                continue;
+            progress_show((int64_t)done++, (int64_t)count, "%.1f MB copied: %s-%d",
+                          (double)k->saving.new_bytes / 1e6, of->topic, of->partition);
+            status = partition_copy(k, of, end);
+            copied[i] = true;
+        }
+    }
+    progress_clear();
+    for (size_t i = 0; i < count; i++)
+        log_judge(k, &k->file.logs.items[i], copied[i]);
     return status;
 }
 
-/* --- The command --- */
+/* Preparing the store may take long, so the first round gets newer metadata. */
+static int begin(struct creating *k)
+{
+    int status = metadata_read(k);
+    if (status != STATUS_DONE)
+        return status;
+    k->has_begun = true;
+    return saving_begin(&k->saving, &k->file, k->is_full, k->keep) == 0 ? STATUS_DONE
+                                                                        : STATUS_REFUSED;
+}
 
 static int round_run(struct creating *k)
 {
-    k->changed[0] = '\0';
-    int status = offsets_read(k, OFFSET_FIRST, &k->starts);
+    int status = k->has_begun ? STATUS_DONE : begin(k);
+    k->rounds_wanted = 0;
     if (status == STATUS_DONE)
-        status = offsets_read(k, OFFSET_END, &k->before);
+        status = offsets_read(k, OFFSET_FIRST, 0, &k->starts)
+                     ?: offsets_read(k, OFFSET_END, 0, &k->before);
     if (status == STATUS_DONE)
-        status = metadata_read(k);
-    if (status == STATUS_DONE)
-        status = offsets_read(k, OFFSET_END, &k->ends);
-    for (size_t i = 0; status == STATUS_DONE && i < k->file.logs.count; i++) {
-        struct point_log *log = &k->file.logs.items[i];
-        progress_show((int64_t)i, (int64_t)k->file.logs.count, "%.1f MB copied: %s-%d",
-                      (double)k->saving.new_bytes / 1e6, log->topic, log->partition);
-        status = partition_copy(k, log);
-        status = status == AGAIN ? STATUS_DONE : status;
-    }
-    progress_clear();
-    return status == STATUS_DONE && k->changed[0] != '\0' ? AGAIN : status;
+        status = metadata_read(k) ?: offsets_read(k, OFFSET_END, 0, &k->ends) ?: logs_copy(k);
+    return status == STATUS_DONE && k->round < MIN(k->rounds_wanted, ROUNDS_MAX) ? AGAIN : status;
 }
+
+/* --- The command --- */
 
 static int rounds_run(struct creating *k)
 {
     int status = AGAIN;
     snprintf(k->path, sizeof(k->path), "%s/" BACKUP_METADATA, k->saving.scratch);
-    for (int i = 0; i < ROUNDS_MAX && (status == AGAIN || status == STATUS_UNREACHED); i++) {
+    while (k->round++ < ROUNDS_MAX && (status == AGAIN || status == STATUS_UNREACHED)) {
         struct arena kept = cluster_scratch(k->c);
         if (status == STATUS_UNREACHED)
             connections_renew(k->c);
         status = round_run(k);
         cluster_scratch_end(k->c, kept);
     }
-    return status == AGAIN ? say(STATUS_REFUSED, "no backup was made: %s", k->changed) : status;
+    return status == AGAIN ? say(STATUS_REFUSED, "no backup was made: another backup runs")
+                           : status;
 }
 
-static void tell(const struct creating *k)
+static void tell(const struct creating *k, bool is_whole)
 {
     char time[32], all[24], copied[24];
     struct buffer b = {0};
@@ -334,19 +433,43 @@ static void tell(const struct creating *k)
     json_key_number(&b, "partitions", (int64_t)k->file.logs.count);
     json_key_number(&b, "bytes", k->saving.all_bytes);
     json_key_number(&b, "copied_bytes", k->saving.new_bytes);
+    json_key_text(
+        &b, "state",
+        slice_from_text(catalog_state_name(is_whole ? CATALOG_WHOLE : CATALOG_INCOMPLETE)));
     json_end(&b);
+}
+
+static int finish(struct creating *k)
+{
+    struct catalog_pruning pruning = {.keep = k->keep, .tells = true};
+    int status = STATUS_DONE;
+    /* A log that could not be read keeps what earlier runs have copied, if that is of this
+     * history. */
+    FOR_EACH (of, k->file.logs.items, k->file.logs.count) {
+        struct saved_log *log = saving_log(&k->saving, of);
+        if (log->checked_epoch < 0 && k->saving.history == k->saving.number)
+            saved_log_clear(log, log->start_offset);
+    }
+    if (saving_finish(&k->saving, k->path, &k->file, k->taken_ms) != 0)
+        return STATUS_REFUSED;
+    if (catalog_lacks_tell(&k->file, NULL) > 0)
+        status = say(k->status ?: STATUS_REFUSED, "the backup was made, but it is incomplete");
+    tell(k, status == STATUS_DONE);
+    fflush(stdout);
+    if (k->keep > 0 && catalog_prune(&k->saving.stored, k->saving.scratch, &pruning) != 0)
+        status = say(STATUS_REFUSED, "the backup was made, but older ones were not deleted");
+    return status;
 }
 
 int run_backup_create(struct cluster *c, const struct args *a)
 {
-    struct creating k = {.c = c};
+    struct creating k = {.c = c, .is_full = arg(a, "full") != NULL};
     struct config config;
     struct metadata_response m;
-    int64_t keep = 0;
     umask(077);
     int status = store_config_read(&config, a);
     if (status == STATUS_DONE)
-        status = arg_number(a, "keep", 1, INT32_MAX, &keep);
+        status = arg_number(a, "keep", 1, INT32_MAX, &k.keep);
     if (status == STATUS_DONE)
         status = lasting_check(a->words.items[0]);
     if (status == STATUS_DONE && channel_version(c->first, API_COPY_METADATA, 0) < 0)
@@ -357,15 +480,9 @@ int run_backup_create(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE && stored_open_url(&k.saving.stored, &config, a->words.items[0]) != 0)
         status = STATUS_USAGE;
     if (status == STATUS_DONE)
-        status = saving_begin(&k.saving, m.cluster_id, arg(a, "full") == NULL) == 0
-                     ? rounds_run(&k)
-                     : STATUS_REFUSED;
-    if (status == STATUS_DONE && saving_finish(&k.saving, k.path, &k.file, k.taken_ms) != 0)
-        status = STATUS_REFUSED;
+        status = saving_open(&k.saving, m.cluster_id) == 0 ? rounds_run(&k) : STATUS_REFUSED;
     if (status == STATUS_DONE)
-        tell(&k);
-    if (status == STATUS_DONE && keep > 0 && saving_prune(&k.saving, keep) != 0)
-        status = say(STATUS_REFUSED, "the backup was made, but older ones were not deleted");
+        status = finish(&k);
     map_deinit(&k.starts);
     map_deinit(&k.before);
     map_deinit(&k.ends);

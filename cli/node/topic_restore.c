@@ -14,10 +14,12 @@
 #include "cli/node/store_options.h"
 #include "cli/node/topic_batches.h"
 #include "cli/output/table.h"
+#include "coord/image/restore_marks.h"
 #include "coord/image/topic_config.h"
 #include "coord/metadata/command.h"
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
+#include "proto/client/redrive.h"
 #include "proto/text/progress.h"
 
 #define TIMEOUT_MS     30000
@@ -27,6 +29,7 @@
 /* The topic has these settings until it is whole. DeleteRecords needs the second one. */
 static const char *const MEANWHILE[][2] = {{"max.message.bytes", "0"},
                                            {"cleanup.policy", "delete"},
+                                           {UNFINISHED_SETTING, UNFINISHED_VALUE},
                                            {"retention.ms", "-1"},
                                            {"retention.bytes", "-1"},
                                            {"remote.storage.enable", "false"}};
@@ -253,12 +256,14 @@ static int topic_create_closed(struct returning *k)
     return topic_create(k, &closed, false);
 }
 
-static int topic_open(struct returning *k)
+/* A check comes before the topic exists. It shows whether this user may change its settings. */
+static int topic_open(struct returning *k, bool only_check)
 {
     struct incremental_alter_configs_config changes[ARRAY_COUNT(MEANWHILE) + 1];
     struct incremental_alter_configs_resource topic = {
         .resource_type = TOPIC_RESOURCE, .resource_name = k->topic.name, .configs = changes};
-    struct incremental_alter_configs_request in = {.resources = &topic, .resources_count = 1};
+    struct incremental_alter_configs_request in = {
+        .resources = &topic, .resources_count = 1, .validate_only = only_check};
     struct incremental_alter_configs_response out;
     FOR_EACH (it, MEANWHILE, meanwhile_count(k)) {
         struct slice name = slice_from_text((*it)[0]);
@@ -274,7 +279,8 @@ static int topic_open(struct returning *k)
             .name = guard->name, .config_operation = CONFIG_SET, .value = guard->value};
     int status = cluster_ask(k->c, NULL, API_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, &in, &out);
     FOR_EACH (it, out.responses, status == STATUS_DONE ? out.responses_count : 0)
-        if (it->error_code != ERR_NONE)
+        if (only_check ? it->error_code == ERR_TOPIC_AUTHORIZATION_FAILED
+                       : it->error_code != ERR_NONE)
             return say_refused(it->error_code, it->error_message, "the topic's settings");
     return status;
 }
@@ -373,7 +379,59 @@ static int group_restore(struct returning *k, const struct point_row *rows, int3
     return status;
 }
 
+/* Dead letters name their topic by its id, and this one has another. An older broker refuses the
+ * setting, which costs only their redrive. */
+static void origin_note(struct returning *k)
+{
+    char id[UUID_TEXT_SIZE];
+    const struct create_topics_config *before = setting_find(&k->topic, SLICE(REDRIVE_ORIGINS));
+    struct slice earlier = before != NULL ? before->value : SLICE("");
+    uuid_to_text(k->parts.items[0].r->log->topic_id, id);
+    struct incremental_alter_configs_config change = {
+        .name = SLICE(REDRIVE_ORIGINS),
+        .config_operation = CONFIG_SET,
+        .value = arena_printf(&k->c->arena, SLICE_FMT "%s%s@%lld", SLICE_ARG(earlier),
+                              earlier.size > 0 ? "," : "", id, (long long)k->m.point->written_ms)};
+    struct incremental_alter_configs_resource topic = {.resource_type = TOPIC_RESOURCE,
+                                                       .resource_name = k->topic.name,
+                                                       .configs = &change,
+                                                       .configs_count = 1};
+    struct incremental_alter_configs_request in = {.resources = &topic, .resources_count = 1};
+    struct incremental_alter_configs_response out;
+    if (cluster_ask(k->c, NULL, API_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, &in, &out) !=
+            STATUS_DONE ||
+        out.responses_count != 1 || out.responses->error_code != ERR_NONE)
+        say(STATUS_DONE,
+            "the topic did not get " REDRIVE_ORIGINS ", so a redrive takes the records "
+            "of earlier dead letters for deleted");
+}
+
 /* --- The command --- */
+
+static void retention_plan(struct returning *k, const struct config *config)
+{
+    const struct create_topics_config *own = setting_find(&k->topic, SLICE("retention.ms"));
+    FOR_EACH (p, k->parts.items, k->parts.count) {
+        struct point_log *log = p->r->log;
+        char text[24];
+        if (own != NULL && !(log->compacted && log->retention_ms < 0)) {
+            snprintf(text, sizeof(text), SLICE_FMT, SLICE_ARG(own->value));
+            log->retention_ms = strtoll(text, NULL, 10);
+            log->has_retention = true;
+        }
+        p->r->expires_ms = expiry_limit_ms(log, config);
+    }
+}
+
+static void retention_tell(const struct returning *k)
+{
+    int64_t expired = 0, records = 0;
+    FOR_EACH (p, k->parts.items, k->parts.count) {
+        expired += p->r->expiry.expired;
+        records += p->r->expiry.records;
+    }
+    expiry_tell(k->m.choice.topic, expired, records, "--config retention.ms=-1");
+}
 
 static void tell(const struct returning *k, bool dry)
 {
@@ -422,7 +480,11 @@ static int restore(struct returning *k)
          i += (size_t)group_rows(k, i))
         if (k->rows.list.items[i].kind != POINT_SETTING)
             of_groups = group_restore(k, &k->rows.list.items[i], group_rows(k, i)) ?: of_groups;
-    if (status != STATUS_DONE || (status = topic_open(k)) != STATUS_DONE)
+    /* The rows of queues come last. */
+    if (status == STATUS_DONE && slice_equals_text(k->topic.name, k->m.choice.topic) &&
+        k->rows.list.count > 0 && k->rows.list.items[k->rows.list.count - 1].kind == POINT_QUEUE)
+        origin_note(k);
+    if (status != STATUS_DONE || (status = topic_open(k, false)) != STATUS_DONE)
         return say(status,
                    "topic " SLICE_FMT
                    " is not whole, and takes no records. Delete it, and try again",
@@ -431,25 +493,41 @@ static int restore(struct returning *k)
     return of_groups;
 }
 
+static int source_load(struct returning *k, const struct args *a, const struct config *config)
+{
+    int status = restore_accepts_check(a) ?: restore_choice_read(&k->m.choice, a);
+    if (status != STATUS_DONE)
+        return status;
+    if (channel_version(k->c->first, API_RESTORE_RECORDS, 0) < 0)
+        return say(STATUS_REFUSED, "the broker is not Millrace, or too old to restore a topic");
+    if (moment_find(&k->m, config, a->words.items[1]) != 0 || moment_load(&k->m, NULL) != 0 ||
+        moment_check_whole(&k->m) != 0)
+        return STATUS_REFUSED;
+    k->m.parts.uncut = restore_accepts(a, "open-transactions");
+    /* The brokers' addresses, for connect_anew(). */
+    return cluster_metadata(k->c, NULL, 0, &(struct metadata_response){0});
+}
+
+static int rehearse(struct returning *k, const struct config *config)
+{
+    retention_plan(k, config);
+    int status = topic_create(k, &k->topic, true) ?: topic_open(k, true);
+    if (status == STATUS_DONE && (status = parts_read(k, learn, learn_end)) == STATUS_DONE)
+        retention_tell(k);
+    return status;
+}
+
 int run_topic_restore(struct cluster *c, const struct args *a)
 {
     struct returning k = {.c = c, .m.choice.topic = a->words.items[0]};
     struct config config;
     k.topic.name = slice_from_text(arg(a, "as") ?: a->words.items[0]);
     descriptors_raise();
-    int status = store_config_read(&config, a) ?: restore_choice_read(&k.m.choice, a);
-    if (status == STATUS_DONE && channel_version(c->first, API_RESTORE_RECORDS, 0) < 0)
-        status = say(STATUS_REFUSED, "the broker is not Millrace, or too old to restore a topic");
-    if (status == STATUS_DONE &&
-        (moment_find(&k.m, &config, a->words.items[1]) ?: moment_load(&k.m, NULL)) != 0)
-        status = STATUS_REFUSED;
-    if (status == STATUS_DONE) /* the brokers' addresses, for connect_anew() */
-        status = cluster_metadata(c, NULL, 0, &(struct metadata_response){0});
-    k.m.parts.uncut = arg(a, "uncut") != NULL;
+    int status = store_config_read(&config, a) ?: source_load(&k, a, &config);
     if (status == STATUS_DONE)
         status = parts_find(&k) ?: topic_describe(&k, a);
     if (status == STATUS_DONE)
-        status = topic_create(&k, &k.topic, true) ?: parts_read(&k, learn, learn_end);
+        status = rehearse(&k, &config);
     if (status == STATUS_DONE && arg(a, "dry-run") != NULL)
         tell(&k, true);
     else if (status == STATUS_DONE)

@@ -8,6 +8,7 @@
 #include "coord/database/database_internal.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/image_tier.h"
+#include "coord/image/restore_marks.h"
 #include "coord/image/topic_config.h"
 #include "coord/metadata/txn.h"
 
@@ -19,7 +20,14 @@ static const char LOGS[] =
     "  AND c.name='remote.storage.enable'), replicas, lowest,"
     " (SELECT value LIKE '%compact%' FROM configs c WHERE c.topic_id IN (topics.topic_id, x'')"
     "  AND c.name IN ('cleanup.policy', 'log.cleanup.policy') ORDER BY c.name),"
-    " log_start, log_end, end_before, pieces"
+    " log_start, log_end, end_before, pieces,"
+    " (SELECT count(*)=2 FROM configs c WHERE c.topic_id=topics.topic_id AND (c.name, value) IN"
+    "  (VALUES('max.message.bytes', '0'), ('" UNFINISHED_SETTING "', '" UNFINISHED_VALUE "'))),"
+    " CASE WHEN (SELECT value NOT LIKE '%delete%' FROM configs c"
+    "  WHERE c.topic_id IN (topics.topic_id, x'')"
+    "  AND c.name IN ('cleanup.policy', 'log.cleanup.policy') ORDER BY c.name) THEN -1"
+    " ELSE (SELECT value FROM configs c WHERE c.topic_id IN (topics.topic_id, x'')"
+    "  AND c.name IN ('retention.ms', 'log.retention.ms') ORDER BY c.name DESC) END"
     " FROM partitions JOIN topics USING(topic_id) LEFT JOIN tiers USING(topic_id, partition)"
     " LEFT JOIN point_logs USING(topic_id, partition)"
     " LEFT JOIN (SELECT topic AS name, partition, min(committed_offset) AS lowest"
@@ -43,6 +51,8 @@ static const char ADD_HEADS[] =
 static const char DROP_HEADS[] =
     "UPDATE tiers SET version=version+1, life=version+1, end_offset=start_offset"
     " WHERE (topic_id, partition) IN (SELECT topic_id, partition FROM ends WHERE drops_head)";
+static const char KEEP_RECORDS[] =
+    "REPLACE INTO configs SELECT topic_id, 'retention.ms', '-1' FROM ends WHERE keeps_records";
 
 /* For FROM_STORE() in tables.def. The table `ends` has a row for each partition. ?1 is the node. */
 #define ENDS(column, table, topic)                                                                 \
@@ -75,7 +85,9 @@ static bool read_head(sqlite3 *db, struct point_file *out)
                                  " (SELECT value FROM resource_configs"
                                  "  WHERE kind=?1 AND name='" TIER_GENERATION "'), node_id,"
                                  " (SELECT value FROM resource_configs"
-                                 "  WHERE kind=?1 AND name='" TIER_STORES "')"
+                                 "  WHERE kind=?1 AND name='" TIER_STORES "'),"
+                                 " (SELECT value FROM resource_configs"
+                                 "  WHERE kind=?1 AND name='" RESTORED_FROM_MS "')"
                                  " FROM brokers",
                                  -1, &row, NULL) == SQLITE_OK &&
               sqlite3_bind_int(row, 1, RESOURCE_TIER) == SQLITE_OK;
@@ -86,6 +98,7 @@ static bool read_head(sqlite3 *db, struct point_file *out)
         out->applied_index = sqlite3_column_int64(row, 0);
         snprintf(out->cluster_id, sizeof(out->cluster_id), SLICE_FMT, SLICE_ARG(id));
         out->generation = sqlite3_column_int64(row, 2);
+        out->restored_from_ms = sqlite3_column_int64(row, 5);
         vec_push(&out->brokers, sqlite3_column_int(row, 3));
     }
     return sqlite3_finalize(row) == SQLITE_OK && ok;
@@ -117,6 +130,9 @@ static bool read_logs(sqlite3 *db, bool with_heads, struct point_file *out)
         log.saved.start_offset = sqlite3_column_int64(row, 11);
         log.saved.end_offset = sqlite3_column_int64(row, 12);
         log.saved.end_before = sqlite3_column_int64(row, 13);
+        log.is_unfinished = sqlite3_column_int(row, 15) != 0;
+        log.has_retention = sqlite3_column_type(row, 16) != SQLITE_NULL;
+        log.retention_ms = sqlite3_column_int64(row, 16);
         if (sqlite3_column_bytes(row, 14) > 0)
             buffer_append_slice(&log.saved.pieces, database_column(row, 14));
         if (with_heads && sqlite3_column_bytes(row, 6) > 0)
@@ -279,9 +295,9 @@ static bool fill_ends(sqlite3 *db, const struct point_file *file)
     bool ok =
         run(db,
             "CREATE TEMP TABLE ends(topic_id, name, partition, log_start, log_end, node, tiered,"
-            " drops_head, UNIQUE(topic_id, partition), UNIQUE(name, partition))",
+            " drops_head, keeps_records, UNIQUE(topic_id, partition), UNIQUE(name, partition))",
             0) &&
-        sqlite3_prepare_v2(db, "INSERT INTO ends VALUES(?,?,?,?,?,?,?,?)", -1, &s, NULL) ==
+        sqlite3_prepare_v2(db, "INSERT INTO ends VALUES(?,?,?,?,?,?,?,?,?)", -1, &s, NULL) ==
             SQLITE_OK;
     FOR_EACH (log, file->logs.items, ok ? file->logs.count : 0) {
         sqlite3_bind_blob(s, 1, &log->topic_id, sizeof(log->topic_id), SQLITE_STATIC);
@@ -292,6 +308,7 @@ static bool fill_ends(sqlite3 *db, const struct point_file *file)
         sqlite3_bind_int(s, 6, log->node_id);
         sqlite3_bind_int(s, 7, log->tiered);
         sqlite3_bind_int(s, 8, log->drops_head);
+        sqlite3_bind_int(s, 9, log->keeps_records);
         ok = ok && sqlite3_step(s) == SQLITE_DONE && sqlite3_reset(s) == SQLITE_OK;
     }
     sqlite3_finalize(s);
@@ -340,7 +357,8 @@ int point_file_settle(const char *path, struct point_file *file, int32_t node_id
     sqlite3 *db = NULL;
     bool ok = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL) == SQLITE_OK &&
               run(db, "PRAGMA temp_store=MEMORY", 0) && run(db, "BEGIN", 0) &&
-              fill_ends(db, file) && run(db, ADD_HEADS, 0) && run(db, DROP_HEADS, 0);
+              fill_ends(db, file) && run(db, ADD_HEADS, 0) && run(db, DROP_HEADS, 0) &&
+              run(db, KEEP_RECORDS, 0);
     if (ok && file->store_id[0] == '\0')
         ok = run(db, "DELETE FROM resource_configs WHERE kind=?", RESOURCE_TIER);
 #define TABLE(name, sql, put, load, digest, grows, deleted, restored, state)                       \
@@ -351,7 +369,8 @@ int point_file_settle(const char *path, struct point_file *file, int32_t node_id
 #define FROM_STORE(sql) ok = ok && run(db, sql, node_id);
 #include "coord/image/tables.def"
     ok = ok && fence_producers(db) && set(db, TIER_GENERATION, file->generation) &&
-         run(db, "COMMIT", 0);
+         set(db, RESTORED_FROM_MS, file->restored_from_ms) &&
+         set(db, RESTORED_PLAN, file->restored_plan) && run(db, "COMMIT", 0);
     return end(db, ok, file->reason);
 }
 

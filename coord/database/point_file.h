@@ -24,14 +24,18 @@ struct point_log {
     struct uuid topic_id;
     int32_t partition, leader_epoch;
     bool tiered, compacted;
+    bool is_unfinished;               /* `millrace topic restore` has not filled it */
+    bool has_retention;               /* else the settings of the node count */
+    int64_t retention_ms;             /* -1: it deletes nothing by age */
     int64_t start_offset, end_offset; /* of its head; 0 without one */
     struct buffer head;               /* the head's index; only if it was asked for */
     int64_t lowest_commit;            /* of all groups; INT64_MAX: there is none */
     struct point_saved saved;
     /* Set by the restore: */
     int64_t log_end_offset;
-    int32_t node_id; /* which gets the records */
-    bool drops_head; /* all records are on that node, and are uploaded again */
+    int32_t node_id;    /* which gets the records */
+    bool drops_head;    /* all records are on that node, and are uploaded again */
+    bool keeps_records; /* its topic gets retention.ms=-1 */
 };
 
 /* A deleted topic. */
@@ -42,6 +46,7 @@ struct point_gone {
 
 struct point_file {
     int64_t applied_index, generation;
+    int64_t restored_from_ms, restored_plan; /* restore_marks.h; only the first is read */
     char cluster_id[64];
     char store_id[32]; /* "": the cluster has no store. A restore may empty it */
     VEC(int32_t) brokers;
@@ -88,9 +93,9 @@ struct point_listeners {
 /* Appends the advertised listeners of some brokers. Those that were alive are preferred. */
 int point_file_listeners(const char *path, int brokers_max, struct point_listeners *out) MUST_CHECK;
 
-/* Makes the snapshot fit the restored logs, and stores file->generation. The node of a log leads.
- * If it was no replica, a move back to the replicas begins. No group's offset stays beyond the end
- * of a log. All transactional producers are fenced. */
+/* Makes the snapshot fit the restored logs, and stores the generation and the origin in `file`.
+ * The node of a log leads. If it was no replica, a move back to the replicas begins. No group's
+ * offset stays beyond the end of a log. All transactional producers are fenced. */
 int point_file_settle(const char *path, struct point_file *file, int32_t node_id) MUST_CHECK;
 /* The restored cluster will not write to its store. */
 int point_file_set_read_only(const char *path, char reason[POINT_REASON_SIZE]) MUST_CHECK;

@@ -1,11 +1,15 @@
 """The tests of restore points, with a bucket in place of the folder."""
+import itertools
+import json
 import os
 
 import pytest
 
 import test_restore_points as base
 import test_tier_compaction as compaction
+from s3 import KEY_ID, SECRET, Message, Proxy, Web, refusal
 from test_one_backup import come_back, said
+from tiers import Tier
 
 
 class Bucket:
@@ -49,6 +53,26 @@ def test_a_backup_in_a_bucket_has_several_tails_and_comes_back(make_cluster, sto
     said("topic", "restore", "t", url, "--as", "u", "--store-config", file,
          "-b", cluster.address(1))
     assert base.values_of(cluster, "t") == base.values_of(cluster, "u") == [values]
+
+
+def test_a_backup_outlasts_refusals_and_needs_no_archived_object(make_cluster, server, store,
+                                                                 tmp_path, monkeypatch):
+    cluster, url, file = make_cluster(1), store.settings["remote_storage_url"], tmp_path / "store"
+    Tier(cluster, None).fill(cluster.create_topic("t", replicas=1), 5)
+    keys = json.dumps({"AccessKeyId": KEY_ID, "SecretAccessKey": SECRET}).encode()
+    roles = itertools.chain([Message(500)], itertools.repeat(Message(200, keys)))
+    refusals = iter([refusal(503, "SlowDown")] * 5 + [refusal(400, "Throttling")])
+    create = "backup", "create", url, "--store-config", file, "-b", cluster.address(1)
+    with Proxy(server) as proxy, Web(lambda _: next(roles)) as role:
+        file.write_text(f"remote.storage.endpoint={proxy.endpoint}\n"
+                        f"remote.storage.region={store.settings['remote_storage_region']}\n")
+        monkeypatch.setenv("AWS_CONTAINER_CREDENTIALS_FULL_URI", role.endpoint)
+        proxy.fault = lambda r: next(refusals, None) if r.path.endswith(".tail") else None
+        assert "Trying again for up to" in said(*create)
+        old, = (key for key in store.keys() if key.endswith(".tail"))
+        proxy.fault = lambda r: refusal(403, "InvalidObjectState") if old in r.path else None
+        assert "the object is archived" in said(*create)
+        said("backup", "verify", url, "--store-config", file)
 
 
 make = base.make

@@ -1,4 +1,5 @@
 """A backup that a release wrote is verified, linked and restored by today's version."""
+import json
 import subprocess
 
 import pytest
@@ -7,7 +8,7 @@ from confluent_kafka import Producer
 from backups import BINARY, lose_everything, millrace, restore
 from load import read_messages
 from millrace_cluster import SLOWER, until
-from releases import SECOND, THIRD, server, short, since
+from releases import RELEASES, SECOND, THIRD, server, short, since
 from tiers import Tier, tier_settings
 
 
@@ -35,6 +36,25 @@ def test_backup_of_a_release(make_cluster, tmp_path, release):
         cluster.await_isr("orders", 1)
         found = read_messages(cluster.bootstrap(), "orders", 1, reset="earliest")
         assert [message.key() for message in found] == [b"a", b"b", b"c"]
+
+
+def test_both_versions_build_on_each_others_backups_of_a_cluster(make_cluster, tmp_path):
+    cluster, url, released = make_cluster(0), tmp_path / "backup", server(RELEASES[0])
+    cluster.run("up", 1, env={"MILLRACE": released})
+    tier, values = Tier(cluster, None), []
+    cluster.create_topic("orders", 1, 1)
+    for count, program in enumerate([released, BINARY] * 2, 1):
+        values += tier.fill("orders", 5 * count)
+        made = subprocess.check_output([program, "backup", "create", url, "--keep", "1", "--json",
+                                        "-b", cluster.bootstrap()])
+        assert json.loads(made)["copied_bytes"] < 5500 * count
+        for reader in released, BINARY:
+            subprocess.run([reader, "backup", "verify", url], check=True)
+    assert len(list(url.glob("**/*.point"))) == 1
+    lose_everything(cluster)
+    millrace("restore", cluster, 1, url)
+    cluster.start(1)
+    assert [m.value() for m in read_messages(cluster.bootstrap(), "orders", 1)] == values
 
 
 @pytest.mark.parametrize("release", since(THIRD), ids=short)

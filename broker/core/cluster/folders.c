@@ -157,8 +157,8 @@ static int origin_check(const char *dir, const struct image *img)
     if (right_ms > 0)
         time_text(right_ms, right);
     LOG_ERROR("this node was restored from another backup than the metadata, or with other options",
-              "dir=%s backup=%s right=%s way_out=\"empty this node's folders, and restore it with "
-              "the command of the first node\"",
+              "dir=%s backup=%s right=%s way_out=\"stop all nodes, empty their folders, and "
+              "restore each of --nodes with the same command\"",
               dir, own, right);
     return -EINVAL;
 }

@@ -40,7 +40,7 @@ int former_check_gone(const struct restore_options *options, const char *path,
     fprintf(stderr,
             "millrace: the former cluster still runs: a broker answers at %s. The restored one "
             "would delete its records in the store. Add --read-only to run beside it. To replace "
-            "it, stop it first, or add --take-store\n",
+            "it, stop it first, or add --accept running-cluster\n",
             address);
     return -EBUSY;
 }

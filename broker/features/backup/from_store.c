@@ -4,14 +4,18 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
-#include <unistd.h>
 
+#include "broker/core/cluster/folders.h"
 #include "broker/features/backup/former.h"
 #include "broker/features/backup/heads.h"
 #include "broker/features/backup/moment.h"
 #include "broker/features/backup/newer.h"
+#include "broker/features/tier/store/folder.h"
+#include "coord/database/point_brokers.h"
 #include "coord/image/topic_name.h"
+#include "proto/base/crc32c.h"
 #include "proto/base/time_text.h"
+#include "proto/text/names.h"
 #include "proto/text/progress.h"
 #include "replication/tier/marks.h"
 
@@ -30,9 +34,7 @@ struct coming {
 
 bool from_store_is_url(const char *text)
 {
-    char path[FS_PATH_MAX + 16];
-    snprintf(path, sizeof(path), "%s/incoming", text); /* as in every store that is a folder */
-    return strstr(text, "://") != NULL || access(path, F_OK) == 0;
+    return strstr(text, "://") != NULL || folder_store_exists(text);
 }
 
 /* --- Before anything is written --- */
@@ -57,11 +59,13 @@ static int check_options(const struct coming *k)
     const struct config *c = k->config;
     const char *wrong = NULL;
     if (o->first != NULL || o->with.count > 0 || o->uncut_compacted)
-        wrong = "--first, --with and --uncut-compacted are only for the backups of single nodes";
-    else if (o->nodes.count == 0 && (!c->is_broker || !c->is_controller))
+        wrong = "--first, --with and --accept compacted-transactions are only for the backups of "
+                "single nodes";
+    else if (o->nodes.list.count == 0 && (!c->is_broker || !c->is_controller))
         wrong = "this node is not both broker and controller. Run the command on a controller and "
                 "on a broker, and name their ids on both: --nodes CONTROLLER,BROKER";
-    else if (o->nodes.count > 0 && !is_among(k->node_id, o->nodes.items, o->nodes.count))
+    else if (o->nodes.list.count > 0 &&
+             !is_among(k->node_id, o->nodes.list.items, o->nodes.list.count))
         wrong = "--nodes lacks this node. Start it with empty folders after the restore";
     else if (k->node_id == k->first_id && !c->is_controller)
         wrong = "the first of --nodes gets the metadata, so it must be a controller";
@@ -75,7 +79,8 @@ static int check_url(const struct coming *k, int found)
 {
     const char *url = store_is_wanted(k->config) ? config_text(k->config, CONFIG_STORE_URL) : "";
     if (found == 0 && !k->m.is_backup && k->options->store_is_lost) {
-        fprintf(stderr, "millrace: --store-lost needs a backup, and this is the tier's store\n");
+        fprintf(stderr,
+                "millrace: --accept lost-store needs a backup, and this is the tier's store\n");
         return -EINVAL;
     }
     if ((found == 0 ? k->m.is_backup : *url == '\0') || !k->config->is_broker ||
@@ -90,20 +95,27 @@ static int check_url(const struct coming *k, int found)
 /* A log goes to the first of its replicas that is restored, or else to each broker in turn. */
 static int assign_nodes(struct coming *k)
 {
-    const struct point_file *file = &k->m.file;
+    struct point_file *file = &k->m.file;
     const struct restore_options *o = k->options;
     bool known = true;
-    FOR_EACH (id, o->nodes.count > 0 ? o->nodes.items : &k->node_id, MAX(o->nodes.count, (size_t)1))
+    if (o->brokers.list.count > 0 &&
+        point_brokers_replace(k->m.path, file, o->brokers.list.items, o->brokers.list.count) != 0) {
+        fprintf(stderr, "millrace: %s\n", file->reason);
+        return -EIO;
+    }
+    FOR_EACH (id, o->nodes.list.count > 0 ? o->nodes.list.items : &k->node_id,
+              MAX(o->nodes.list.count, (size_t)1))
         if (is_among(*id, file->brokers.items, file->brokers.count))
             vec_push(&k->brokers, *id);
         else
             known = known && *id == k->first_id;
     if (!known || k->brokers.count == 0) {
         fprintf(stderr, "millrace: %s must be one of the cluster's brokers:",
-                o->nodes.count > 0 ? "each of --nodes, but for a controller at first," : "node.id");
+                o->nodes.list.count > 0 ? "each of --nodes, but for a controller at first,"
+                                        : "node.id");
         FOR_EACH (id, file->brokers.items, file->brokers.count)
             fprintf(stderr, " %d", *id);
-        fprintf(stderr, "\n");
+        fprintf(stderr, ". If it gets others, name all of them with --brokers\n");
         return -EINVAL;
     }
     FOR_EACH (log, file->logs.items, file->logs.count) {
@@ -118,10 +130,47 @@ static int assign_nodes(struct coming *k)
     return 0;
 }
 
+/* Notes what retention.ms would delete, except for the topics of --keep-records. */
+static int retention_plan(struct coming *k)
+{
+    struct slice rest = slice_from_text(k->options->kept), name;
+    while (names_next(&rest, &name)) {
+        bool found = false;
+        FOR_EACH (log, k->m.file.logs.items, k->m.file.logs.count)
+            if (slice_equals_text(name, log->topic))
+                found = log->keeps_records = true;
+        if (!found) {
+            fprintf(stderr, "millrace: --keep-records: there is no topic " SLICE_FMT "\n",
+                    SLICE_ARG(name));
+            return -EINVAL;
+        }
+    }
+    FOR_EACH (r, k->m.logs, k->m.file.logs.count)
+        if (!r->log->keeps_records)
+            r->expires_ms = expiry_limit_ms(r->log, k->config);
+    return 0;
+}
+
+static void retention_tell(const struct coming *k)
+{
+    int64_t expired = 0, records = 0;
+    for (size_t i = 0, count = k->m.file.logs.count; i < count; i++) {
+        const struct rebuild *r = &k->m.logs[i];
+        char way_out[300];
+        expired += r->expiry.expired;
+        records += r->expiry.records;
+        if (i + 1 < count && r[1].log->partition > 0)
+            continue;
+        snprintf(way_out, sizeof(way_out), "--keep-records %s", r->log->topic);
+        expiry_tell(r->log->topic, expired, records, way_out);
+        expired = records = 0;
+    }
+}
+
 static int bear_damage(const struct coming *k, int err)
 {
     if (err == -EBADMSG && !k->options->skip_damaged)
-        fprintf(stderr, "millrace: `millrace restore --skip-damaged` restores the rest\n");
+        fprintf(stderr, "millrace: `millrace restore --accept damaged` restores the rest\n");
     return err == -EBADMSG && k->options->skip_damaged ? 0 : err;
 }
 
@@ -136,14 +185,14 @@ static bool may_give_up(const struct coming *k)
  * metadata of another one does not name them. */
 static int do_without_tier(const struct coming *k)
 {
-    bool alone = k->options->nodes.count <= 1;
+    bool alone = k->options->nodes.list.count <= 1;
     if (alone && may_give_up(k))
         return 0;
-    fprintf(
-        stderr,
-        "millrace: the cluster had a tier, whose store may have newer records. This node needs "
-        "the brokers' remote.* settings, and must reach it. If it is lost, add --store-lost%s\n",
-        alone ? "" : " on all of --nodes");
+    fprintf(stderr,
+            "millrace: the cluster had a tier, whose store may have newer records. This node needs "
+            "the brokers' remote.* settings, and must reach it. If it is lost, add --accept "
+            "lost-store%s\n",
+            alone ? "" : " on all of --nodes");
     return -EINVAL;
 }
 
@@ -151,7 +200,9 @@ static int do_without_tier(const struct coming *k)
 static int check_heads(struct coming *k)
 {
     bool strict = k->options->dry_run || k->options->choice.at_ms > 0;
-    struct heads heads = {.stored = &k->m.stored, .trusts_pages = !strict};
+    struct heads heads = {.stored = &k->m.stored,
+                          .reads_all = k->options->dry_run && !k->options->trusts_store,
+                          .trusts_pages = !strict};
     int err = stored_generation(&k->m.stored, &k->m.file.generation);
     FOR_EACH (log, k->m.file.logs.items, k->options->checks_tails_only ? 0 : k->m.file.logs.count)
         if (err == 0 && log->head.size > 0)
@@ -167,7 +218,8 @@ static void newer_seen(void *arg, const struct restore_object *tail, const struc
         rebuild_add(r, &(struct rebuild_source){.stored = &k->tier, .tail = tail, .piece = *piece});
 }
 
-/* A backup has all records. The tier's store saves their download, and may have newer ones. */
+/* A backup has all records. The tier's store saves the disks' space, and may have newer ones. Its
+ * objects are read, because a damaged one must not take the place of the backup's copy. */
 static int use_tier(struct coming *k)
 {
     struct moment *m = &k->m;
@@ -187,14 +239,18 @@ static int use_tier(struct coming *k)
     m->parts.stored = &k->tier;
     err = newer_find(&k->newer);
     FOR_EACH (r, m->logs, m->file.logs.count) {
-        struct heads heads = {.stored = &k->tier, .is_quiet = true};
+        struct heads heads = {
+            .stored = &k->tier, .reads_all = !k->options->trusts_store, .is_quiet = true};
         if (k->options->choice.at_ms == 0)
             rebuild_add_newer(r, &k->tier, m->file.generation);
         if (err == 0 && r->log->tiered && !r->log->compacted && r->log->head.size > 0) {
+            progress_show(r - m->logs, (int64_t)m->file.logs.count, "checking the store: %s-%d",
+                          r->log->topic, r->log->partition);
             err = heads_check(&heads, r->log);
             r->log->drops_head = heads.faults > 0;
         }
     }
+    progress_clear();
     return err;
 }
 
@@ -259,9 +315,10 @@ static int read_logs(struct coming *k)
     downloads_deinit(&k->m.downloads);
     if (err != 0 || !k->has_tier || newer_tell(&k->newer) == 0 || may_give_up(k))
         return bear_damage(k, err);
-    fprintf(stderr, "millrace: they do not fit the backup's metadata. Add --accept-loss. To keep "
-                    "them, restore from the tier's store, and then the other topics with `millrace "
-                    "topic restore`\n");
+    fprintf(stderr,
+            "millrace: they do not fit the backup's metadata. Add --accept "
+            "newer-records. To keep them, restore from the tier's store, and then the other "
+            "topics with `millrace topic restore`\n");
     return -ECANCELED;
 }
 
@@ -298,6 +355,8 @@ static void print_summary(const struct coming *k)
     FOR_EACH (gone, m->file.gone.items, k->options->take_over != NULL ? m->file.gone.count : 0)
         if (gone->name != NULL)
             printf("The deleted topic %s cannot be undeleted after a restore.\n", gone->name);
+    fflush(stdout);
+    retention_tell(k);
     time_text(m->point->written_ms, taken);
     time_text(m->newest_ms, newest);
     printf("%s %" PRId64 " %spartitions; %.1f MB of them %s.\n",
@@ -313,7 +372,7 @@ static void print_summary(const struct coming *k)
         return;
     printf("Node %d is restored%s. ", k->node_id,
            k->read_only ? ", and will never write to the store" : "");
-    if (k->options->nodes.count > 1)
+    if (k->options->nodes.list.count > 1)
         printf("Restore all of --nodes before any starts. Start node %d first.\n", k->first_id);
     else
         printf("Start it, then the other nodes with empty folders.\n");
@@ -337,10 +396,28 @@ static int write_metadata(struct coming *k)
     return err == 0 ? k->options->take_over(k->config, k->m.path) : err;
 }
 
+/* Several nodes must have used the same point, and agree which of them has which records. Each
+ * compares that with the metadata at its first start. */
+static int origin_note(struct coming *k)
+{
+    struct point_file *file = &k->m.file;
+    char text[FOLDER_ORIGIN_SIZE];
+    file->restored_from_ms = k->m.point->written_ms;
+    file->restored_plan = 0;
+    FOR_EACH (log, file->logs.items, file->logs.count) {
+        uint8_t plan[5] = {log->drops_head};
+        wire_store(plan + 1, (uint32_t)log->node_id, 4);
+        file->restored_plan = crc32c((uint32_t)file->restored_plan, plan, sizeof(plan));
+    }
+    snprintf(text, sizeof(text), "%" PRId64 " %" PRId64 "\n", file->restored_from_ms,
+             file->restored_plan);
+    return k->node_id != k->first_id ? places_write(&k->places, 0, FOLDER_ORIGIN, text) : 0;
+}
+
 static int fill(struct coming *k)
 {
     int err = places_restore_begin(&k->places, k->m.file.cluster_id, k->node_id);
-    if (err == 0 && (err = read_logs(k)) != 0) {
+    if (err == 0 && (err = read_logs(k) ?: origin_note(k)) != 0) {
         places_restore_undo(&k->places);
         return err;
     }
@@ -364,7 +441,7 @@ int from_store_run(const struct config *c, const struct restore_options *o)
                        .read_only = o->read_only,
                        .m.choice = o->choice};
     bool on_node = o->take_over != NULL;
-    k.first_id = o->nodes.count > 0 ? o->nodes.items[0] : k.node_id;
+    k.first_id = o->nodes.list.count > 0 ? o->nodes.list.items[0] : k.node_id;
     int err = on_node ? check_options(&k) : 0;
     if (err == 0) {
         err = moment_find(&k.m, o->store != NULL ? o->store : c, o->dir);
@@ -375,9 +452,11 @@ int from_store_run(const struct config *c, const struct restore_options *o)
     if (err == 0)
         err = moment_load(&k.m, o->dry_run ? NULL : k.places.log_dirs.items[0]);
     if (err == 0 && on_node)
-        err = assign_nodes(&k);
+        err = moment_check_whole(&k.m) ?: retention_plan(&k);
     if (err == 0 && !o->dry_run)
         err = check_former(&k);
+    if (err == 0 && on_node)
+        err = assign_nodes(&k);
     if (err == 0)
         err = find_sources(&k);
     if (err == 0)
@@ -386,6 +465,8 @@ int from_store_run(const struct config *c, const struct restore_options *o)
         err = o->dry_run ? read_logs(&k) : fill(&k);
     if (err == 0)
         print_summary(&k);
+    if (err == 0 && !on_node)
+        err = moment_check_whole(&k.m);
     moment_deinit(&k.m);
     newer_deinit(&k.newer);
     stored_close(&k.tier);

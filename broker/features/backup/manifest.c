@@ -6,6 +6,13 @@
 #define HEAD_SIZE  16
 #define ENTRY_SIZE (8 + PIECE_SIZE)
 
+enum manifest_lack manifest_lack_of(struct slice bytes)
+{
+    return bytes.size > HEAD_SIZE && (bytes.size - HEAD_SIZE) % ENTRY_SIZE != 0
+               ? bytes.data[bytes.size - 1]
+               : LACK_NONE;
+}
+
 struct manifest manifest_decode(struct slice bytes)
 {
     struct manifest m = {0};
@@ -17,6 +24,7 @@ struct manifest manifest_decode(struct slice bytes)
     for (size_t at = HEAD_SIZE; at + ENTRY_SIZE <= bytes.size; at += ENTRY_SIZE)
         vec_push(&m.pieces, ((struct manifest_piece){(int64_t)wire_load(bytes.data + at, 8),
                                                      piece_at(bytes.data + at + 8)}));
+    m.lack = manifest_lack_of(bytes);
     return m;
 }
 
@@ -35,6 +43,8 @@ void manifest_encode(const struct manifest *m, struct buffer *out)
         put(out, p->tail_id, 8);
         piece_append(out, &p->piece);
     }
+    if (m->lack != LACK_NONE)
+        put(out, m->lack, 1);
 }
 
 int64_t manifest_bytes(const struct manifest *m)
@@ -43,6 +53,37 @@ int64_t manifest_bytes(const struct manifest *m)
     FOR_EACH (p, m->pieces.items, m->pieces.count)
         bytes += p->piece.size;
     return bytes;
+}
+
+const char *manifest_lack_text(enum manifest_lack lack)
+{
+    static const char *const TEXTS[] = {
+        [LACK_OFFLINE] = "had no leader",
+        [LACK_UNREADABLE] = "could not be read",
+        [LACK_HIDDEN] = "was being deleted, or this user may not describe it",
+        [LACK_OVERTAKEN] = "deleted records faster than they were read",
+        [LACK_COMPACTED] = "was compacted faster than it was read",
+        [LACK_UNFINISHED] = "was only half restored"};
+    return lack != LACK_NONE && lack < ARRAY_COUNT(TEXTS) ? TEXTS[lack] : "lacked records";
+}
+
+int64_t manifest_link(const struct manifest_piece *p)
+{
+    return (p->tail_id ^ p->piece.position) | INT64_C(1) << 62;
+}
+
+int64_t manifest_last_link(const struct manifest *m)
+{
+    return m->pieces.count > 0 ? manifest_link(&m->pieces.items[m->pieces.count - 1])
+                               : MANIFEST_NO_LINK;
+}
+
+bool manifest_has_tails(const struct manifest *m, const struct map *tails)
+{
+    FOR_EACH (p, m->pieces.items, m->pieces.count)
+        if (map_find(tails, MAP_KEY(p->tail_id)) == NULL)
+            return false;
+    return true;
 }
 
 struct map manifest_tails(const struct restore_objects *all)

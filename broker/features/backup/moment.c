@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "broker/features/backup/catalog.h"
 #include "broker/features/backup/manifest.h"
 #include "proto/base/time_text.h"
 
@@ -12,54 +13,76 @@
 
 /* --- Which cluster --- */
 
-static int list_cluster(struct moment *m, struct slice folder)
+int moment_enter(struct moment *m, const char *folder)
 {
     struct stored *s = &m->stored;
-    snprintf(s->prefix, sizeof(s->prefix), SLICE_FMT, SLICE_ARG(folder));
+    snprintf(s->prefix, sizeof(s->prefix), "%.*s", TIER_PREFIX_SIZE - 1, folder);
     int err = stored_list_points(s, &m->all);
     m->is_backup = err == 0 && stored_newest_point(&m->all) == NULL;
     if (!m->is_backup)
         return err;
-    snprintf(s->prefix, sizeof(s->prefix), SLICE_FMT BACKUPS_FOLDER, SLICE_ARG(folder));
+    snprintf(s->prefix, sizeof(s->prefix), "%.*s" BACKUPS_FOLDER, TIER_PREFIX_SIZE - 1, folder);
     return stored_list_points(s, &m->all);
+}
+
+struct slice moment_cluster_id(const struct moment *m)
+{
+    return slice_of(m->stored.prefix, strcspn(m->stored.prefix, "/"));
+}
+
+static void cluster_tell(struct moment *m)
+{
+    struct catalog catalog = {.stored = &m->stored, .all = &m->all, .scratch = m->scratch};
+    struct catalog_entry e = {.point = stored_newest_point(&m->all), .bytes = -1};
+    char time[32];
+    time_text(e.point->written_ms, time);
+    fprintf(stderr, "  --cluster " SLICE_FMT "  newest: %s", SLICE_ARG(moment_cluster_id(m)), time);
+    if (m->is_backup && m->scratch[0] != '\0' && catalog_read(&catalog, &e) == 0 && e.bytes >= 0)
+        fprintf(stderr, ", %" PRId64 " partitions, %.1f MB", e.partitions, (double)e.bytes / 1e6);
+    fprintf(stderr, "\n");
+    map_deinit(&e.tail_ids);
+}
+
+static int clusters_refuse(struct moment *m)
+{
+    (void)!scratch_make(NULL, m->scratch);
+    fprintf(stderr, "millrace: the store has several clusters. Choose one:\n");
+    FOR_EACH (folder, m->clusters.list.items, m->clusters.list.count)
+        if (moment_enter(m, folder->text) == 0 && stored_newest_point(&m->all) != NULL)
+            cluster_tell(m);
+    return -EINVAL;
 }
 
 /* Several clusters may share a store. */
 static int find_cluster(struct moment *m)
 {
     struct stored_keys folders = {0};
-    struct slice found = SLICE_NULL, listed = SLICE_NULL;
     int err = stored_list(&m->stored, "", &folders);
     FOR_EACH (key, folders.list.items, folders.list.count) {
         struct slice folder = slice_from_text(key->text);
-        if (err != 0 || folder.size >= TIER_PREFIX_SIZE || folder.data[folder.size - 1] != '/' ||
-            slice_equals_text(folder, "lost+found/") ||
-            (err = list_cluster(m, listed = folder)) != 0 || stored_newest_point(&m->all) == NULL)
-            continue;
-        if (!slice_is_null(found)) {
-            fprintf(
-                stderr,
-                "millrace: the store has several clusters. Set cluster.id, such as %.*s or %.*s\n",
-                (int)found.size - 1, (const char *)found.data, (int)folder.size - 1, key->text);
-            err = -EINVAL;
-        }
-        found = folder;
+        if (err == 0 && folder.size < TIER_PREFIX_SIZE && folder.data[folder.size - 1] == '/' &&
+            !slice_equals_text(folder, "lost+found/") && (err = moment_enter(m, key->text)) == 0 &&
+            stored_newest_point(&m->all) != NULL)
+            vec_push(&m->clusters.list, *key);
     }
-    if (err == 0 && !slice_is_null(found) && found.data != listed.data)
-        err = list_cluster(m, found);
     vec_deinit(&folders.list);
-    return err;
+    return err == 0 && m->clusters.list.count > 1 && !m->takes_any_cluster ? clusters_refuse(m)
+                                                                           : err;
 }
 
 int moment_find(struct moment *m, const struct config *c, const char *url)
 {
-    char folder[TIER_PREFIX_SIZE];
+    struct store_key folder = {0};
     const char *id = m->choice.cluster_id ?: config_text(c, CONFIG_CLUSTER_ID);
     bool named = id != NULL && *id != '\0';
-    tier_prefix(slice_from_text(named ? id : ""), folder);
+    tier_prefix(slice_from_text(named ? id : ""), folder.text);
+    if (named)
+        vec_push(&m->clusters.list, folder);
     int err = stored_open_url(&m->stored, c, url);
-    if (err == 0)
-        err = named ? list_cluster(m, slice_from_text(folder)) : find_cluster(m);
+    if (err == 0 && !named)
+        err = find_cluster(m);
+    if (err == 0 && m->clusters.list.count > 0)
+        err = moment_enter(m, m->clusters.list.items[0].text);
     if (m->choice.owner != 0)
         restore_points_keep_own(&m->all, m->choice.owner);
     if (err != 0 || stored_newest_point(&m->all) != NULL)
@@ -100,12 +123,43 @@ static int read_point(struct moment *m)
     return err;
 }
 
+/* Half a topic is none. An earlier backup has the one that it was restored from. */
 static bool has_topic(const struct moment *m)
 {
-    FOR_EACH (log, m->file.logs.items, m->file.logs.count)
-        if (strcmp(log->topic, m->choice.topic) == 0)
-            return true;
+    char time[32];
+    FOR_EACH (log, m->file.logs.items, m->file.logs.count) {
+        if (strcmp(log->topic, m->choice.topic) != 0)
+            continue;
+        time_text(m->point->written_ms, time);
+        if (log->is_unfinished)
+            fprintf(stderr, "millrace: at %s, %s was only half restored. Looking further back\n",
+                    time, log->topic);
+        return !log->is_unfinished;
+    }
     return false;
+}
+
+/* Names backups that people may have meant instead. */
+static void others_tell(const struct moment *m)
+{
+    const struct restore_object *next = NULL, *other = NULL;
+    char time[32];
+    FOR_EACH (o, m->all.list.items, m->is_backup ? m->all.list.count : 0) {
+        if (!o->is_tail && o > m->point && next == NULL && o->written_ms > m->choice.at_ms)
+            next = o;
+        if (!o->is_tail && o < m->point && o->needs_index != m->point->needs_index)
+            other = o;
+    }
+    if (m->choice.at_ms > 0 && next != NULL) {
+        time_text(next->written_ms, time);
+        fprintf(stderr, "millrace: the next later backup is of %s\n", time);
+    } else if (m->choice.at_ms == 0 && other != NULL) {
+        time_text(other->written_ms, time);
+        fprintf(stderr,
+                "millrace: the backup of %s is of another history, and may have other records. "
+                "See `millrace backup list`\n",
+                time);
+    }
 }
 
 static int choose(struct moment *m)
@@ -118,7 +172,7 @@ static int choose(struct moment *m)
             continue;
         if (damaged > 0 && !m->choice.skips_damaged) {
             time_text(m->point->written_ms, time);
-            fprintf(stderr, "millrace: the one before it is of %s. --skip-damaged takes that\n",
+            fprintf(stderr, "millrace: the one before it is of %s. --accept damaged takes that\n",
                     time);
             break;
         }
@@ -140,8 +194,10 @@ int moment_load(struct moment *m, const char *parent)
     snprintf(m->path, sizeof(m->path), "%s/" BACKUP_METADATA, m->scratch);
     if (err == 0)
         err = choose(m);
-    if (err == 0)
-        err = backup_file_begin(m->path, -1, m->point->written_ms);
+    if (err != 0)
+        return err;
+    others_tell(m);
+    err = backup_file_begin(m->path, -1, m->point->written_ms);
     if (err != 0 || (err = backup_file_read(m->path, &m->metadata)) != 0)
         return err;
     m->newest_ms = m->point->written_ms;
@@ -158,11 +214,24 @@ int moment_load(struct moment *m, const char *parent)
     for (size_t i = 0; i < m->file.logs.count; i++) {
         struct point_log *log = &m->file.logs.items[i];
         struct piece_key key = {log->topic_id, log->partition};
-        m->logs[i] = (struct rebuild){
-            .log = log, .has_records = m->is_backup || log->tiered, .needed_end = -1};
+        m->logs[i] = (struct rebuild){.log = log,
+                                      .has_records = m->is_backup || log->tiered,
+                                      .keeps_offsets = m->is_backup,
+                                      .needed_end = -1,
+                                      .expires_ms = INT64_MIN};
         map_put(&m->by_key, MAP_KEY(key), &m->logs[i]);
     }
     return 0;
+}
+
+int moment_check_whole(const struct moment *m)
+{
+    if (catalog_lacks_tell(&m->file, m->choice.topic) == 0 || m->choice.takes_incomplete ||
+        !m->is_backup)
+        return 0;
+    fprintf(stderr, "millrace: this backup is incomplete. Restore it with --accept incomplete, or "
+                    "choose a whole one from `millrace backup list` with --at\n");
+    return -ENODATA;
 }
 
 /* --- The sources --- */
@@ -256,5 +325,6 @@ void moment_deinit(struct moment *m)
     backup_file_deinit(&m->metadata);
     point_file_deinit(&m->file);
     vec_deinit(&m->all.list);
+    vec_deinit(&m->clusters.list);
     stored_close(&m->stored);
 }

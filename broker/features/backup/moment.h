@@ -10,10 +10,12 @@
 #include "broker/features/backup/rebuild.h"
 #include "broker/features/backup/restore.h"
 
-/* Set `choice`; the rest is zero at first. It must not move afterwards. */
+/* Set the first two fields; the rest is zero at first. It must not move afterwards. */
 struct moment {
     struct restore_choice choice;
+    bool takes_any_cluster; /* several are no error */
     struct stored stored;
+    struct stored_keys clusters; /* the folders of those that the choice allows */
     bool is_backup;
     struct restore_objects all;
     const struct restore_object *point;
@@ -29,8 +31,13 @@ struct moment {
 
 /* Opens the store, and lists the cluster's points. Call moment_deinit(), also after an error. */
 int moment_find(struct moment *m, const struct config *c, const char *url) MUST_CHECK;
+/* Lists the points of another one of m->clusters. */
+int moment_enter(struct moment *m, const char *folder) MUST_CHECK;
+struct slice moment_cluster_id(const struct moment *m);
 /* Chooses the point, and reads it. Temporary files go below `parent`; NULL: TMPDIR. */
 int moment_load(struct moment *m, const char *parent) MUST_CHECK;
+/* Names what the point lacks. -ENODATA: it is an incomplete backup, and the choice forbids that. */
+int moment_check_whole(const struct moment *m) MUST_CHECK;
 /* Gives each log its sources and its start. -EBADMSG: the list of a tail is damaged, and the logs
  * have the other sources. */
 int moment_gather(struct moment *m) MUST_CHECK;

@@ -161,9 +161,12 @@ int places_sync(const struct places *p)
 
 int scratch_make(const char *parent, char dir[SCRATCH_SIZE])
 {
+    bool is_default = parent == NULL;
     parent = parent != NULL ? parent : getenv("TMPDIR");
     snprintf(dir, SCRATCH_SIZE, "%s/millrace.XXXXXX", parent != NULL ? parent : "/tmp");
     int err = mkdtemp(dir) != NULL ? 0 : place_report(-errno, "create", dir);
+    if (err != 0 && is_default)
+        fprintf(stderr, "millrace: set TMPDIR to a folder in which this user may write\n");
     if (err != 0)
         dir[0] = '\0';
     return err;

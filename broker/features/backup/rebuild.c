@@ -14,8 +14,9 @@
 #include "proto/text/progress.h"
 #include "replication/log/files/partition_metadata.h"
 
-#define SEGMENT_BYTES (256 << 20)
-#define WRITE_BYTES   (256 << 10)
+#define SEGMENT_BYTES   (256 << 20)
+#define WRITE_BYTES     (256 << 10)
+#define LEADER_EPOCH_AT 12 /* in a batch, before what its checksum covers */
 
 struct building {
     struct rebuild *r;
@@ -30,6 +31,9 @@ struct building {
     struct fs_file segment;
     int64_t segment_offset, segment_bytes;
     struct buffer unwritten;
+    int64_t expiring_bytes; /* r->bytes where the segment began; also in a dry run */
+    int64_t newest_ms;
+    struct map open; /* the producers with an open transaction -> their epoch + 1 */
 };
 
 /* --- Sources --- */
@@ -160,6 +164,16 @@ static int batch_take(struct building *b, struct slice batch, const struct batch
 {
     int err = b->dir != NULL ? batch_write(b, batch, h) : 0;
     cut_see(&b->cut, h, b->now_ms);
+    if (b->r->bytes - b->expiring_bytes > SEGMENT_BYTES) {
+        expiry_end_segment(&b->r->expiry);
+        b->expiring_bytes = b->r->bytes;
+    }
+    expiry_see_batch(&b->r->expiry, h);
+    if (batch_is_control(h))
+        map_remove(&b->open, MAP_KEY(h->producer_id));
+    else if (batch_is_transactional(h) && h->records_count > 0 && b->parts->skip_damaged)
+        map_put(&b->open, MAP_KEY(h->producer_id), (void *)((intptr_t)h->producer_epoch + 1));
+    b->newest_ms = h->max_timestamp;
     b->next_offset = batch_next_offset(h);
     b->epoch = h->leader_epoch;
     b->r->bytes += (int64_t)batch.size;
@@ -178,20 +192,71 @@ void rebuild_filler(struct buffer *out, int64_t offset, int64_t end_offset, int3
     batch_builder_deinit(&empty);
 }
 
+/* Takes a batch that was built here, and frees it. */
+static int own_take(struct building *b, struct buffer *batch)
+{
+    struct batch_header h;
+    CHECK(batch_header_decode(buffer_slice(batch), &h) == 0);
+    int err = batch_take(b, buffer_slice(batch), &h);
+    buffer_deinit(batch);
+    return err;
+}
+
+static int filler_take(struct building *b, int64_t end_offset, int32_t leader_epoch)
+{
+    struct buffer filler = {0};
+    rebuild_filler(&filler, b->next_offset, MIN(end_offset, b->next_offset + FILLER_OFFSETS_MAX),
+                   leader_epoch);
+    return own_take(b, &filler);
+}
+
 /* Shortens a gap before this batch that no segment could span. */
 static int bridge(struct building *b, const struct batch_header *to)
 {
     int err = 0;
     while (err == 0 && to->base_offset > b->next_offset &&
-           batch_next_offset(to) - b->next_offset > INT32_MAX) {
-        struct buffer filler = {0};
-        struct batch_header h;
-        rebuild_filler(&filler, b->next_offset,
-                       MIN(to->base_offset, b->next_offset + FILLER_OFFSETS_MAX), to->leader_epoch);
-        CHECK(batch_header_decode(buffer_slice(&filler), &h) == 0);
-        err = batch_take(b, buffer_slice(&filler), &h);
-        buffer_deinit(&filler);
+           batch_next_offset(to) - b->next_offset > INT32_MAX)
+        err = filler_take(b, to->base_offset, to->leader_epoch);
+    return err;
+}
+
+/* Where the log goes on after damage at next_offset. That offset itself: it ends there. */
+static int64_t gap_end(const struct building *b)
+{
+    const struct rebuild *r = b->r;
+    if (!r->keeps_offsets || !b->parts->skip_damaged)
+        return b->next_offset;
+    for (size_t i = b->passed; i < r->sources.count; i++)
+        if (r->sources.items[i].piece.base_offset > b->next_offset)
+            return MAX(b->next_offset, MIN(r->sources.items[i].piece.base_offset, r->needed_end));
+    return MAX(b->next_offset, r->needed_end);
+}
+
+/* The gap may have had the end of an open transaction. Its producer's next marker would decide it
+ * then, so it is aborted here. */
+static int gap_fill(struct building *b, int64_t end_offset)
+{
+    int32_t epoch = MAX(b->epoch, 0);
+    int err = 0;
+    progress_clear();
+    fprintf(stderr,
+            "millrace: %s-%d gives up the offsets %" PRId64 " to %" PRId64
+            ", which are damaged%s\n",
+            b->r->log->topic, b->r->log->partition, b->next_offset, end_offset - 1,
+            b->open.count > 0 ? ", and the transactions that were open there" : "");
+    while (err == 0 && b->open.count > 0) {
+        const struct map_entry *open = map_next(&b->open, NULL);
+        struct buffer marker = {0};
+        int64_t producer_id;
+        memcpy(&producer_id, open->key.data, sizeof(producer_id));
+        batch_build_control(&marker, producer_id, (int16_t)((intptr_t)open->value - 1),
+                            &(struct control_record){CONTROL_ABORT, 0}, b->newest_ms);
+        wire_store(marker.data, (uint64_t)b->next_offset, 8);
+        wire_store(marker.data + LEADER_EPOCH_AT, (uint32_t)epoch, 4);
+        err = own_take(b, &marker);
     }
+    while (err == 0 && b->next_offset < end_offset)
+        err = filler_take(b, end_offset, epoch);
     return err;
 }
 
@@ -270,8 +335,14 @@ static int check_end(const struct building *b)
 static int gather(struct building *b)
 {
     int err = look_back(b);
-    for (struct rebuild_source *s; err == 0 && (s = source_next(b)) != NULL;)
-        err = source_take(b, s);
+    while (err == 0) {
+        struct rebuild_source *s = source_next(b);
+        if (s == NULL && gap_end(b) - b->next_offset < MAX((int64_t)b->open.count, (int64_t)1))
+            break;
+        err = s != NULL ? source_take(b, s) : gap_fill(b, gap_end(b));
+    }
+    expiry_end_segment(&b->r->expiry);
+    map_deinit(&b->open);
     /* A node takes a missing folder for a lost disk. */
     if (err == 0 && b->dir != NULL && b->r->bytes == 0 && !b->is_front)
         err = place_report(segment_open(b, b->next_offset), "write in", b->dir);
@@ -309,8 +380,11 @@ static void sources_sort(struct rebuild *r)
 static struct building follow(struct rebuild *r, const struct rebuild_parts *parts)
 {
     struct building b = building_of(r, parts, NULL, NULL);
-    for (const struct rebuild_source *s; (s = source_next(&b)) != NULL; r->bytes += s->piece.size)
-        b.next_offset = MIN(s->piece.end_offset, r->newest_end);
+    for (const struct rebuild_source *s;
+         (s = source_next(&b)) != NULL || gap_end(&b) > b.next_offset;) {
+        b.next_offset = s != NULL ? MIN(s->piece.end_offset, r->newest_end) : gap_end(&b);
+        r->bytes += s != NULL ? s->piece.size : 0;
+    }
     return b;
 }
 
@@ -342,16 +416,21 @@ int rebuild_run(struct rebuild *r, const struct rebuild_parts *parts, const char
         .own_epoch = backup_file_own_epoch(parts->metadata, log->topic_id, log->partition)};
     struct building b = building_of(r, parts, &named, dir);
     int64_t from = b.next_offset;
+    r->expiry = (struct expiry){.limit_ms = r->expires_ms};
+    if (!log->drops_head)
+        expiry_see_head(&r->expiry, log, stored_objects(parts->stored, log));
     int err = gather(&b);
     log->log_end_offset = r->read_end = b.next_offset;
     if (err != 0 || b.cut.bytes == r->bytes || parts->uncut)
         return err;
     log->log_end_offset = MAX(from, b.cut.end_offset);
-    if (log->log_end_offset < log->saved.end_before && r->read_end >= r->needed_end) {
+    if (log->log_end_offset < log->saved.end_before &&
+        r->read_end >= MAX(r->needed_end, log->saved.end_before)) {
         progress_clear();
         fprintf(stderr,
                 "millrace: %s-%d has a hanging transaction at offset %" PRId64
-                ". Add --uncut, and abort it with `millrace transaction hanging --abort`\n",
+                ". Add --accept open-transactions, and abort it with `millrace transaction hanging "
+                "--abort`\n",
                 log->topic, log->partition, log->log_end_offset);
         return -EINVAL;
     }

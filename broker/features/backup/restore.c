@@ -52,7 +52,7 @@ static int bear_damage(struct restoring *r, int err)
     r->damages++;
     if (r->options->skip_damaged)
         return 0;
-    fprintf(stderr, "millrace: use another backup, or add --skip-damaged to restore the rest\n");
+    fprintf(stderr, "millrace: use another backup, or add --accept damaged to restore the rest\n");
     return err;
 }
 
@@ -337,11 +337,11 @@ static int keep_or_refuse(const struct restoring *r, const struct backup_log *lo
                log->topic, log->partition);
         return 0;
     }
-    fprintf(
-        stderr,
-        "millrace: %s-%d was compacted during the backup. Without its newer transactions, keys "
-        "could lose their only value. Use another backup, or add --uncut-compacted on each node\n",
-        log->topic, log->partition);
+    fprintf(stderr,
+            "millrace: %s-%d was compacted during the backup. Without its newer transactions, keys "
+            "could lose their only value. Use another backup, or add --accept "
+            "compacted-transactions on each node\n",
+            log->topic, log->partition);
     return -EINVAL;
 }
 

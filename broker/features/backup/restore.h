@@ -13,6 +13,11 @@ struct restore_choice {
     int64_t at_ms;          /* the newest up to this time, and no later records */
     const char *topic;      /* the newest that has this topic */
     bool skips_damaged;     /* the newest that can be read */
+    bool takes_incomplete;  /* also a backup that was made without some records */
+};
+
+struct restore_ids {
+    VEC(int32_t) list;
 };
 
 struct restore_options {
@@ -29,8 +34,12 @@ struct restore_options {
     /* Only for from_store.h: */
     struct restore_choice choice;
     const struct config *store; /* the settings for `dir`; NULL: those of the node */
-    VEC(int32_t) nodes; /* the first gets the metadata, and the brokers among them the records */
+    struct restore_ids
+        nodes; /* the first gets the metadata, and the brokers among them the records */
+    struct restore_ids brokers; /* of the restored cluster; none: those of the backup */
+    const char *kept;           /* a list of the topics that get retention.ms=-1; may be NULL */
     bool accepts_loss;
+    bool trusts_store;  /* objects that stay in the tier's store are not read */
     bool store_is_lost; /* the tier's store is not asked */
     bool dry_run;
     bool checks_tails_only, reads_nothing; /* a dry run for `tier verify` */

@@ -1,9 +1,12 @@
-/* Backups are ordered by their numbers. No clock decides what is deleted. */
+/* Two runs at once may delete each other's tails. So each looks for the other before it
+ * succeeds. */
 #include "broker/features/backup/saving.h"
 
 #include <errno.h>
 #include <stdio.h>
 
+#include "broker/features/backup/catalog.h"
+#include "broker/features/backup/inherit.h"
 #include "broker/features/tier/store/seal.h"
 #include "proto/base/clock.h"
 #include "proto/base/crc32c.h"
@@ -13,6 +16,7 @@
 #define TAIL_BYTES (16 << 20)
 /* A tail stays as long as any of its records does. So only small amounts of topics share one. */
 #define SHARED_BYTES (256 << 10)
+#define POINTS_TRIED 3 /* more that cannot be read look like another key */
 
 static int report(const struct saving *s, const struct store_call *call)
 {
@@ -20,6 +24,8 @@ static int report(const struct saving *s, const struct store_call *call)
         return 0;
     progress_clear();
     fprintf(stderr, "millrace: cannot write to %s: %s\n", s->stored.url, call->reason);
+    if (call->err == -ENOSPC || call->err == -EDQUOT)
+        fprintf(stderr, "millrace: make room, or lower --keep. The next run goes on from here\n");
     return call->err;
 }
 
@@ -65,49 +71,111 @@ static int take_store(struct saving *s, struct slice cluster_id)
     return err;
 }
 
-static int read_point(struct saving *s, const struct restore_object *point, struct point_file *out)
+int saving_open(struct saving *s, struct slice cluster_id)
 {
-    char path[FS_PATH_MAX];
-    snprintf(path, sizeof(path), "%s/earlier.sqlite", s->scratch);
-    int err = stored_get_point(&s->stored, point, path);
-    if (err == 0 && (err = point_file_read(path, false, out)) != 0)
-        fprintf(stderr, "millrace: %s\n", out->reason);
-    return err;
-}
-
-static bool has_tails(const struct map *tails, const struct manifest *m)
-{
-    FOR_EACH (p, m->pieces.items, m->pieces.count)
-        if (map_find(tails, MAP_KEY(p->tail_id)) == NULL)
-            return false;
-    return true;
-}
-
-int saving_begin(struct saving *s, struct slice cluster_id, bool inherits)
-{
-    int err = scratch_make(NULL, s->scratch);
-    if (err == 0)
-        err = take_store(s, cluster_id);
-    if (err == 0)
-        err = stored_list_points(&s->stored, &s->all);
+    int err = scratch_make(NULL, s->scratch) ?: take_store(s, cluster_id);
+    if (err != 0 || (err = stored_list_points(&s->stored, &s->all)) != 0)
+        return err;
     const struct restore_object *last = stored_newest_point(&s->all);
     s->number = last != NULL ? last->index + 1 : 1;
-    if (err == 0 && last != NULL && inherits && (err = read_point(s, last, &s->last)) == -EBADMSG)
-        fprintf(stderr, "millrace: --full makes a backup that needs no earlier one\n");
-    struct map tails = manifest_tails(&s->all);
-    FOR_EACH (of, s->last.logs.items, s->last.logs.count) {
-        struct saved_log *log = saving_log(s, of);
-        log->manifest = manifest_decode(buffer_slice(&of->saved.pieces));
-        log->end_offset = of->saved.end_offset;
-        log->is_inherited = true;
-        if (has_tails(&tails, &log->manifest))
+    for (size_t i = s->all.list.count, tried = 0; i-- > 0 && tried < POINTS_TRIED;) {
+        const struct restore_object *o = &s->all.list.items[i];
+        if (o->is_tail)
             continue;
-        fprintf(stderr,
-                "millrace: the last backup has lost records of %s-%d, so that is copied again\n",
-                of->topic, of->partition);
-        saved_log_clear(log, 0);
+        if ((err = stored_read_point(&s->stored, o, s->scratch, &s->last)) == 0)
+            s->last_point = *o;
+        if (err == 0 || stored_is_down(err))
+            return err;
+        fprintf(stderr, "millrace: the new backup does not build on that one\n");
+        tried++;
     }
+    point_file_deinit(&s->last);
+    s->last = (struct point_file){0};
+    return 0;
+}
+
+/* A cluster that started empty with the same id knows none of the former topics. */
+static bool knows_topics_of(const struct point_file *file, const struct point_file *last)
+{
+    struct map ids = {0};
+    bool knows = last->logs.count == 0;
+    FOR_EACH (log, file->logs.items, file->logs.count)
+        map_put(&ids, MAP_KEY(log->topic_id), &ids);
+    FOR_EACH (gone, file->gone.items, file->gone.count)
+        map_put(&ids, MAP_KEY(gone->topic_id), &ids);
+    FOR_EACH (log, last->logs.items, last->logs.count)
+        knows = knows || map_find(&ids, MAP_KEY(log->topic_id)) != NULL;
+    map_deinit(&ids);
+    return knows;
+}
+
+static int history_choose(struct saving *s, const struct point_file *file, bool full)
+{
+    const struct point_file *last = &s->last;
+    bool is_restored = file->generation > last->generation;
+    bool continues = is_restored ? file->restored_from_ms == s->last_point.written_ms
+                                 : file->generation == last->generation &&
+                                       file->applied_index >= last->applied_index &&
+                                       knows_topics_of(file, last);
+    s->history = s->last_point.index > 0 && continues ? s->last_point.needs_index : s->number;
+    if (continues || is_restored || full)
+        return 0;
+    fprintf(stderr, "millrace: the last backup there is ahead of this cluster, which may have "
+                    "started empty with the same cluster.id. Restore it, or add --full\n");
+    return -EINVAL;
+}
+
+/* Lists the store again. `own` points of this number are expected. */
+static int check_alone(struct saving *s, const struct point_file *file, int own)
+{
+    int err = stored_list_points(&s->stored, &s->all);
+    struct map tails = manifest_tails(&s->all);
+    FOR_EACH (o, s->all.list.items, s->all.list.count)
+        own -= !o->is_tail && o->index >= s->number;
+    bool alone = own >= 0;
+    FOR_EACH (of, file->logs.items, file->logs.count)
+        alone = alone && manifest_has_tails(&saving_log(s, of)->manifest, &tails);
     map_deinit(&tails);
+    if (err != 0 || alone)
+        return err;
+    fprintf(stderr, "millrace: %s has changed meanwhile. Make one backup at a time\n",
+            s->stored.url);
+    return -EBUSY;
+}
+
+/* Deletes the tails of this run and of unfinished ones that no log uses. A failure costs only
+ * space, and a bucket may forbid deletions. */
+static void unused_delete(struct saving *s, const struct point_file *file)
+{
+    struct restore_objects unused = {0};
+    struct map used = {0};
+    FOR_EACH (of, file->logs.items, file->logs.count) {
+        const struct manifest *m = &saving_log(s, of)->manifest;
+        FOR_EACH (p, m->pieces.items, m->pieces.count)
+            map_put(&used, MAP_KEY(p->tail_id), s);
+    }
+    FOR_EACH (o, s->all.list.items, s->all.list.count)
+        if (o->is_tail && o->index >= s->number && !map_find(&used, MAP_KEY(o->needs_index)))
+            vec_push(&unused.list, *o);
+    (void)!stored_delete(&s->stored, &unused);
+    vec_deinit(&unused.list);
+    map_deinit(&used);
+}
+
+int saving_begin(struct saving *s, const struct point_file *file, bool full, int64_t keep)
+{
+    int64_t points = 0;
+    int err = history_choose(s, file, full);
+    FOR_EACH (o, s->all.list.items, s->all.list.count)
+        points += !o->is_tail;
+    if (err == 0 && keep > 0 && points > keep && s->last_point.index > 0) {
+        (void)!catalog_prune(&s->stored, s->scratch, &(struct catalog_pruning){.keep = keep});
+        err = stored_list_points(&s->stored, &s->all);
+    }
+    if (err == 0)
+        err = inherit_run(s, file, !full) ?: check_alone(s, file, 0);
+    if (err == 0)
+        unused_delete(s, file);
     return err;
 }
 
@@ -117,16 +185,19 @@ struct saved_log *saving_log(struct saving *s, const struct point_log *of)
 {
     struct piece_key key = {of->topic_id, of->partition};
     struct saved_log *log = map_find(&s->logs, MAP_KEY(key));
-    if (log == NULL)
-        map_put(&s->logs, MAP_KEY(key), log = mem_zalloc(sizeof(*log)));
-    log->key = key;
+    if (log == NULL) {
+        map_put(&s->logs, MAP_KEY(key), log = mem_alloc(sizeof(*log)));
+        *log = (struct saved_log){.key = key, .checked_epoch = -1};
+    }
     return log;
 }
 
 void saved_log_clear(struct saved_log *log, int64_t offset)
 {
     vec_deinit(&log->manifest.pieces);
-    *log = (struct saved_log){.key = log->key, .end_offset = offset};
+    log->manifest = (struct manifest){.lack = log->manifest.lack};
+    log->end_offset = offset;
+    log->is_inherited = false;
 }
 
 void saved_log_start_at(struct saved_log *log, int64_t offset)
@@ -204,8 +275,10 @@ int saving_add(struct saving *s, struct saved_log *log, struct slice batch,
         m->pieces.count > 0 ? &m->pieces.items[m->pieces.count - 1] : NULL;
     if (last == NULL || last->tail_id != t->id ||
         last->piece.position + last->piece.size != (int64_t)t->bytes.size) {
-        struct piece piece = {
-            .key = log->key, .base_offset = log->end_offset, .position = (int64_t)t->bytes.size};
+        struct piece piece = {.key = log->key,
+                              .start_offset = manifest_last_link(m),
+                              .base_offset = log->end_offset,
+                              .position = (int64_t)t->bytes.size};
         vec_push(&t->pieces, piece);
         vec_push(&m->pieces, ((struct manifest_piece){t->id, piece}));
         last = &m->pieces.items[m->pieces.count - 1];
@@ -223,40 +296,22 @@ int saving_add(struct saving *s, struct saved_log *log, struct slice batch,
 
 /* --- The point --- */
 
-static int point_put(struct saving *s, const char *path, int64_t taken_ms)
+static int point_put(struct saving *s, const char *path, struct restore_object *o)
 {
     char sealed[FS_PATH_MAX];
     struct fs_file file;
-    struct restore_object o = {.index = s->number, .written_ms = taken_ms};
     snprintf(sealed, sizeof(sealed), "%s/sealed", s->scratch);
-    o.bytes = seal_file(seal_close, stored_secret(&s->stored), path, sealed);
-    int err = o.bytes < 0 ? (int)o.bytes : fs_real.open(NULL, sealed, FS_READ, &file);
+    o->bytes = seal_file(seal_close, stored_secret(&s->stored), path, sealed);
+    int err = o->bytes < 0 ? (int)o->bytes : fs_real.open(NULL, sealed, FS_READ, &file);
     if (err != 0)
         return place_report(err, "write", sealed);
-    struct store_part part = {.fd = file.fd, .size = o.bytes};
+    struct store_part part = {.fd = file.fd, .size = o->bytes};
     struct store_call call = {.parts = &part, .parts_count = 1};
-    restore_object_key(s->stored.prefix, &o, call.key);
+    restore_object_key(s->stored.prefix, o, call.key);
     err = call_now(s, STORE_PUT, &call);
     store_call_deinit(&call);
     fs_real.close(NULL, file);
     return err;
-}
-
-/* Another command may have deleted tails meanwhile, or may do so after its own backup. */
-static int check_alone(struct saving *s, const struct point_file *file)
-{
-    int err = stored_list_points(&s->stored, &s->all);
-    const struct restore_object *last = stored_newest_point(&s->all);
-    struct map tails = manifest_tails(&s->all);
-    bool alone = last == NULL || last->index < s->number;
-    FOR_EACH (of, file->logs.items, file->logs.count)
-        alone = alone && has_tails(&tails, &saving_log(s, of)->manifest);
-    map_deinit(&tails);
-    if (err != 0 || alone)
-        return err;
-    fprintf(stderr, "millrace: %s has changed meanwhile. Make one backup at a time\n",
-            s->stored.url);
-    return -EBUSY;
 }
 
 int saving_finish(struct saving *s, const char *path, struct point_file *file, int64_t taken_ms)
@@ -269,71 +324,21 @@ int saving_finish(struct saving *s, const char *path, struct point_file *file, i
         int64_t bytes = manifest_bytes(&log->manifest);
         s->all_bytes += bytes;
         log->manifest.whole_bytes = log->manifest.whole_bytes ?: bytes;
+        of->saved.start_offset = log->start_offset;
         of->saved.end_offset = log->end_offset;
+        of->saved.end_before = log->end_before;
         manifest_encode(&log->manifest, &of->saved.pieces);
     }
     if (err == 0 && (err = point_file_save(path, file)) != 0)
         fprintf(stderr, "millrace: %s\n", file->reason);
-    if (err == 0)
-        err = check_alone(s, file);
-    return err == 0 ? point_put(s, path, taken_ms) : err;
-}
-
-/* --- Old backups --- */
-
-static int note_needed(struct saving *s, const struct restore_object *point, struct map *needed)
-{
-    struct point_file file = {0};
-    int err = read_point(s, point, &file);
-    FOR_EACH (log, file.logs.items, file.logs.count) {
-        struct manifest m = manifest_decode(buffer_slice(&log->saved.pieces));
-        FOR_EACH (p, m.pieces.items, m.pieces.count)
-            map_put(needed, MAP_KEY(p->tail_id), s);
-        vec_deinit(&m.pieces);
-    }
-    point_file_deinit(&file);
-    return err;
-}
-
-static int delete_below(struct saving *s, int64_t number, bool tails, const struct map *needed)
-{
-    struct store_call call = {0};
-    int err = 0;
-    for (size_t i = 0; err == 0 && i < s->all.list.count; i++) {
-        const struct restore_object *o = &s->all.list.items[i];
-        struct store_key key = {0};
-        restore_object_key(s->stored.prefix, o, key.text);
-        if (o->is_tail == tails && o->index < number &&
-            !(tails && map_find(needed, MAP_KEY(o->needs_index)) != NULL))
-            vec_push(&call.keys, key);
-        if (call.keys.count == STORE_LIST_MAX ||
-            (i + 1 == s->all.list.count && call.keys.count > 0)) {
-            err = call_now(s, STORE_DELETE, &call);
-            vec_clear(&call.keys);
-        }
-    }
-    store_call_deinit(&call);
-    return err;
-}
-
-/* A backup inherits only from the one before it. So the oldest one that stays names all older tails
- * that are needed. Points go first, so that none is left without its tails. */
-int saving_prune(struct saving *s, int64_t keep)
-{
-    struct map needed = {0};
-    int64_t oldest = 0;
-    int err = stored_list_points(&s->stored, &s->all);
-    for (size_t i = s->all.list.count; i-- > 0;)
-        if (!s->all.list.items[i].is_tail && keep-- > 0)
-            oldest = s->all.list.items[i].index;
-    FOR_EACH (o, s->all.list.items, s->all.list.count)
-        if (err == 0 && !o->is_tail && o->index == oldest)
-            err = note_needed(s, o, &needed);
-    if (err == 0)
-        err = delete_below(s, oldest, false, &needed);
-    if (err == 0)
-        err = delete_below(s, oldest, true, &needed);
-    map_deinit(&needed);
+    struct restore_object o = {
+        .index = s->number, .needs_index = s->history, .written_ms = taken_ms};
+    if (err != 0 || (err = check_alone(s, file, 0) ?: point_put(s, path, &o)) != 0)
+        return err;
+    if ((err = check_alone(s, file, 1)) == 0)
+        unused_delete(s, file);
+    else if (err == -EBUSY)
+        (void)!stored_delete(&s->stored, &(struct restore_objects){{.items = &o, .count = 1}});
     return err;
 }
 

@@ -12,7 +12,12 @@ struct saved_log {
     struct piece_key key;
     struct manifest manifest;
     int64_t end_offset; /* of its pieces; the next batch is added there */
-    bool is_inherited;  /* the pieces are of the last backup, and were not checked yet */
+    bool is_inherited;  /* the pieces are of an earlier run, and were not checked yet */
+    /* For the rounds of backup_create.c; saved_log_clear() keeps them: */
+    int64_t start_offset, end_before;
+    int32_t checked_epoch; /* the pieces fit the log of this leader epoch; -1: not checked */
+    bool is_hasty;         /* it has deleted records before they were read */
+    bool is_given_up;
 };
 
 struct saving_tail {
@@ -30,16 +35,22 @@ struct saving {
     struct stored stored; /* the caller opens it */
     char scratch[SCRATCH_SIZE];
     struct restore_objects all;
-    int64_t number;
-    struct point_file last; /* the metadata of the last backup */
-    struct map logs;        /* struct piece_key -> struct saved_log */
+    int64_t number, history;
+    struct restore_object last_point; /* of the last backup that can be read; index 0: none */
+    struct point_file last;           /* its metadata */
+    struct map logs;                  /* struct piece_key -> struct saved_log */
     struct saving_tail tails[SAVING_UPLOADS];
     size_t tails_sent;
     int64_t new_bytes, all_bytes;
 };
 
-/* With `inherits`, the logs begin with what the last backup has. */
-int saving_begin(struct saving *s, struct slice cluster_id, bool inherits) MUST_CHECK;
+/* Finds the last backup. */
+int saving_open(struct saving *s, struct slice cluster_id) MUST_CHECK;
+/* `file` is the cluster's metadata. Unless it is `full`, the logs begin with what the last backup
+ * has, and a cluster that is behind that backup is refused. It first prunes to `keep` backups,
+ * because the store may be full. */
+int saving_begin(struct saving *s, const struct point_file *file, bool full,
+                 int64_t keep) MUST_CHECK;
 struct saved_log *saving_log(struct saving *s, const struct point_log *of);
 /* Drops the pieces below an offset. If the rest does not have that offset, all are dropped. */
 void saved_log_start_at(struct saved_log *log, int64_t offset);
@@ -49,6 +60,4 @@ int saving_add(struct saving *s, struct saved_log *log, struct slice batch,
 /* Adds the manifests to the snapshot in `path`, and uploads it. Now the backup exists. */
 int saving_finish(struct saving *s, const char *path, struct point_file *file,
                   int64_t taken_ms) MUST_CHECK;
-/* Deletes all but the newest backups, and the tails that only they needed. */
-int saving_prune(struct saving *s, int64_t keep) MUST_CHECK;
 void saving_deinit(struct saving *s);

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "broker/features/backup/places.h"
+#include "broker/features/tier/store/s3.h"
 #include "broker/features/tier/store/seal.h"
 #include "proto/base/order.h"
 #include "proto/text/progress.h"
@@ -18,6 +19,13 @@ static void hands_call(void *arg, enum store_op op, struct store_call *calls, in
     void (*const begin[STORE_OPS])(void *, struct store_call *) = {s->put, s->get, s->list,
                                                                    s->delete};
     store_await(s, begin[op], calls, count);
+}
+
+/* It runs on a thread of the store, which must not touch the line of progress. */
+static void wait_tell(const char *reason, int64_t left_ms)
+{
+    fprintf(stderr, "%smillrace: %s. Trying again for up to %lld s\n",
+            isatty(STDERR_FILENO) ? "\n" : "", reason, (long long)left_ms / 1000);
 }
 
 int stored_open(struct stored *s, const struct config *c)
@@ -46,7 +54,10 @@ int stored_open_url(struct stored *s, const struct config *c, const char *url)
     s->config = *c;
     s->config.texts[CONFIG_STORE_URL] = s->url;
     s->hands = (struct tier_hands){.arg = &s->host.store, .call = hands_call};
-    return store_open(&s->config, &s->host);
+    int err = store_open(&s->config, &s->host);
+    if (err == 0 && strncmp(s->url, "s3://", 5) == 0)
+        s3_store_be_patient(&s->host, wait_tell);
+    return err;
 }
 
 void stored_close(struct stored *s)
@@ -63,11 +74,16 @@ void stored_close(struct stored *s)
 
 int stored_report(const struct stored *s, int err)
 {
-    if (err == 0)
-        return 0;
+    if (err == 0 || s->is_quiet)
+        return err;
     progress_clear();
     fprintf(stderr, "millrace: cannot read the store: %s\n", s->outcome.reason);
     return err;
+}
+
+bool stored_is_down(int err)
+{
+    return err == -ETIMEDOUT || err == -ENODEV;
 }
 
 static int run(struct stored *s, enum store_op op, struct store_call *call)
@@ -180,12 +196,44 @@ int stored_get_point(struct stored *s, const struct restore_object *point, const
             err = (int)MIN(seal_file(seal_open, "", sealed, path), (int64_t)0);
         place_report(err != -EBADMSG ? err : 0, "write", path);
     }
-    if (err == -EBADMSG)
+    if (err == -EBADMSG && !s->is_quiet)
         fprintf(stderr, "millrace: remote.storage.restore.key %s, or %s is damaged\n",
                 *stored_secret(s) != '\0' ? "is not the key of the restore point"
                                           : "is missing (see --store-config)",
                 call.key);
     unlink(sealed);
+    store_call_deinit(&call);
+    return err;
+}
+
+int stored_read_point(struct stored *s, const struct restore_object *point, const char *scratch,
+                      struct point_file *out)
+{
+    char path[FS_PATH_MAX];
+    snprintf(path, sizeof(path), "%s/earlier.sqlite", scratch);
+    point_file_deinit(out);
+    *out = (struct point_file){0};
+    int err = stored_get_point(s, point, path);
+    if (err == 0 && (err = point_file_read(path, false, out)) != 0)
+        fprintf(stderr, "millrace: %s\n", out->reason);
+    unlink(path);
+    return err;
+}
+
+int stored_delete(struct stored *s, const struct restore_objects *objects)
+{
+    struct store_call call = {0};
+    int err = 0;
+    for (size_t i = 0; err == 0 && i < objects->list.count; i++) {
+        struct store_key key = {0};
+        restore_object_key(s->prefix, &objects->list.items[i], key.text);
+        vec_push(&call.keys, key);
+        if (call.keys.count < STORE_LIST_MAX && i + 1 < objects->list.count)
+            continue;
+        if ((err = run(s, STORE_DELETE, &call)) != 0)
+            fprintf(stderr, "millrace: cannot delete in %s: %s\n", s->url, call.reason);
+        vec_clear(&call.keys);
+    }
     store_call_deinit(&call);
     return err;
 }

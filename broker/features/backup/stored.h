@@ -16,6 +16,7 @@ struct stored {
     /* The cluster's folder, or that of its backups; the caller sets it. */
     char prefix[TIER_PREFIX_SIZE + sizeof(BACKUPS_FOLDER)];
     struct tier_outcome outcome;
+    bool is_quiet;      /* failures to read are not printed */
     struct map listed;  /* ids of topics */
     struct map objects; /* struct piece_key -> struct stored_entries */
 };
@@ -36,6 +37,9 @@ void stored_close(struct stored *s);
 /* Prints the outcome's reason, unless `err` is 0. Returns `err`. */
 int stored_report(const struct stored *s, int err);
 
+/* Whether the error of a call is that of the whole store, and not of one object. */
+bool stored_is_down(int err);
+
 /* Prints nothing. The caller frees call->bytes. */
 int stored_get(struct stored *s, struct store_call *call) MUST_CHECK;
 /* What is directly below a folder. */
@@ -47,6 +51,10 @@ struct stored_entries stored_objects(const struct stored *s, const struct point_
 /* Decrypts a point's metadata into a file. -EBADMSG: the key is wrong, or it is damaged. */
 int stored_get_point(struct stored *s, const struct restore_object *point,
                      const char *path) MUST_CHECK;
+/* Reads a point through a file in `scratch`. The caller calls point_file_deinit(). */
+int stored_read_point(struct stored *s, const struct restore_object *point, const char *scratch,
+                      struct point_file *out) MUST_CHECK;
+int stored_delete(struct stored *s, const struct restore_objects *objects) MUST_CHECK;
 /* remote.storage.restore.key, or "". */
 const char *stored_secret(const struct stored *s);
 /* Raises *generation to the newest one that has marked the store. */

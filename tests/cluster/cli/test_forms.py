@@ -72,7 +72,10 @@ USES = {
     **{f"{command} --store-config": (*NODE, f"{command} {more} file://<dir>/none --store-config %",
                                      '"wröng"')
        for command, more in (("backup create", ""), ("backup list", ""), ("backup verify", ""),
-                             ("topic restore", "own"), ("restore", "<node>"))},
+                             ("backup prune", ""), ("topic restore", "own"),
+                             ("restore", "<node>"))},
+    "restore --brokers": (LIST, "2,2", "restore <node> file://<dir>/none --brokers %", "2 twice"),
+    "restore --accept": (LIST, "damaged,all", "restore <node> <dir>/none --accept %", "all is not"),
     "restore --nodes": (LIST, "2,3", "restore <node> file://<dir>/none --nodes %", "lacks this"),
     "consume --partition": (LIST, "1,0", "consume own -e -p %", "^first\n$"),
     "bench --rates": (LIST, "0.5,2", "bench --rates % --disk 99 --dry-run", r"0\.5, 2 MB/s"),
@@ -151,6 +154,7 @@ NO_FORMS = {
       for name in ("source", "topics", "groups", "without", "except", "accept")),
     "mirror check --accept", "mirror promote --accept",
     "mirror create --registry", "mirror set --registry",
+    "topic restore --accept", "restore --keep-records",  # read like `restore --accept`
     "queue reset --topic",  # the same function as `group reset`
 }
 # The help of Kafka's tools does not say what a value is. These are single values, or have a syntax

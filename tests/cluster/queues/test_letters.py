@@ -250,6 +250,23 @@ def test_command_and_console_go_on_after_each_other(shared):
     assert millrace(shared, "queue", "redrive", "both") == "redrove 0 records\n"
 
 
+def test_letters_follow_their_records_into_a_restored_topic(shared, tmp_path):
+    """The last letter is about a record that the backup lacks. Another one has its offset now."""
+    queue = lettered(shared, "restored", copy=False)
+    reject_new(queue, 2)
+    millrace(shared, "backup", "create", tmp_path, status=None)  # other topics do not matter
+    reject_new(queue, 1)
+    millrace(shared, "topic", "delete", "restored", "--yes")
+    millrace(shared, "topic", "restore", "restored", tmp_path)
+    queue = Queue(shared, "restored", topic="restored", start=2)
+    queue.produce(1)
+    assert accept_all(queue).offsets == [2]
+    assert console_redrive(queue, limit=1)
+    told = millrace(shared, "queue", "redrive", "restored", "--yes", status=None)
+    assert "redrove 1 records" in told
+    assert accept_all(queue).offsets == [0, 1]
+
+
 def test_a_group_has_one_redrive_at_a_time(shared):
     queue = lettered(shared, "twice")
     reject_new(queue, 100)

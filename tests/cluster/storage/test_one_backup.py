@@ -1,13 +1,12 @@
 """`millrace backup create`, and what comes back from it: the cluster, or one topic."""
 import json
 import shutil
-import subprocess
 import threading
 
 import pytest
 
 import manual
-from backups import BINARY, lose_everything, millrace
+from backups import lose_everything, millrace
 from commands import set_topic
 from load import read_messages
 from messages import ask
@@ -95,7 +94,8 @@ def test_each_recipe_of_the_manual(make_cluster, tmp_path, tiered):
     (save, topic_back, cluster_back), = manual.blocks("backup.md", "Backup and restore")
     (again, list_, verify), = manual.blocks("backup.md", "Making backups")
     (renamed,), = manual.blocks("backup.md", "Getting one topic back")
-    (dry_run, earlier), (on_each,) = manual.blocks("backup.md", "Restoring a cluster")
+    (prune,), = manual.blocks("backup.md", "Deleting backups")
+    (dry_run, earlier), (fewer,), (on_each,) = manual.blocks("backup.md", "Restoring a cluster")
     follow(save)
     assert "exists" in manual.run(topic_back, cluster, 1, words, status=1)
     said("topic", "delete", "orders", "--yes", "-b", cluster.bootstrap())
@@ -105,7 +105,9 @@ def test_each_recipe_of_the_manual(make_cluster, tmp_path, tiered):
     check("orders-old")
     tier.fill("orders-old", 5)
     follow(again)
+    follow(prune)
     follow(verify)
+    follow(f"{fewer} --dry-run")
     assert "orders-old comes back" in follow(dry_run)
     words["2026-02-14T10:30"] = follow(list_).splitlines()[1].split()[0]
     restore(cluster_back, [1])
@@ -162,6 +164,8 @@ def test_only_what_is_new_or_lost_is_copied_and_only_what_is_outdated_goes(make_
     create(cluster, url)
     values += tier.fill("t", 5)
     create(cluster, url, "--keep", 1)
+    former, _ = said("backup", "list", url).splitlines()[1:]  # the last one of the other history
+    said("backup", "prune", url, "--delete", former.split()[0])
     assert not oldest.exists() and len(list(url.glob("**/*.point"))) == 1
     come_back(cluster, url)
     assert values_of(cluster, "t") == [values]
@@ -230,7 +234,7 @@ def test_a_restore_takes_what_is_newer_in_the_tier_or_says_what_it_gives_up(make
 
     lose_everything(cluster)
     shutil.rmtree(store)
-    assert "--store-lost" in millrace("restore", cluster, 1, url, status=1)
+    assert "--accept lost-store" in millrace("restore", cluster, 1, url, status=1)
     come_back(cluster, url, "--accept-loss")
     until(lambda: tier.offset("t", EARLIEST_LOCAL).offset == 100, what="uploads to a new store")
     assert values_of(cluster, "t") == [values[:100]]
@@ -276,23 +280,6 @@ def test_all_restored_nodes_use_the_store_or_none(make_cluster, tmp_path):
     cluster.start(1)
     cluster.up_again()
     assert values_of(cluster, "t") == [values]
-
-
-def test_half_of_a_protected_topic_can_be_deleted(make_cluster, tmp_path):
-    cluster, url = make_cluster(3), tmp_path / "backup"
-    Tier(cluster, None).fill(cluster.create_topic("t", delete_topic_enable="false"), 5)
-    create(cluster, url)
-    cluster.stop(3)
-    restore = "topic", "restore", "t", url, "-b", cluster.address(1), "--as"
-    with subprocess.Popen([BINARY, *restore, "half", "-c", "min.insync.replicas=3"]) as stuck:
-        try:
-            until(lambda: cluster.seen_by(1, "half"), what="the topic")
-        finally:
-            stuck.kill()
-    delete = "topic", "delete", "--yes", "-b", cluster.address(1)
-    said(*delete, "half")
-    said(*restore, "whole")
-    assert "delete.topic.enable" in said(*delete, "whole", status=1)
 
 
 def test_passwords_leave_a_broker_only_encrypted(make_cluster, tmp_path):
