@@ -215,6 +215,7 @@ def test_values_without_a_usual_form_are_encoded_as_they_were(parse):
                     optional confluent.type.Decimal d = 3; }""")
     for body, part in [
             ("0a09 11000000000000f07f", '{"@type":"google.protobuf.Value","number_value":"Inf'),
+            ("0a02 0805", '"null_value":5'),
             ("1205 0a01ff 1001", '"m":[{"key":{"base64":"/w=="},"value":true}]'),
             ("1a05 0a017b 1002", '"precision":2')]:
         text = schema.decode(bytes.fromhex("00" + body))

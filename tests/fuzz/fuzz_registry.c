@@ -125,6 +125,9 @@ void fuzz_generate(struct rng *rng, struct buffer *out)
         "PUT /mode/$ {\"mode\":\"IMPORT\"}",
         "PUT /config/$ {\"compatibility\":\"FULL_TRANSITIVE\"}",
         "GET /schemas?subjectPrefix=:*:&offset=#",
+        "GET /schemas/guids/ef524ea1b91e73173d938ade36c1db32?subject=$", /* of "int" */
+        "GET /schemas/guids/ef524ea1b91e73173d938ade36c1db32/ids",
+        "GET /contexts?contextPrefix=.c",
         "GET /contexts/.c/subjects",
         "GET /schemas/ids/#/versions?subject=$",
         "GET /subjects/$/versions/#/referencedby",

@@ -5,7 +5,7 @@
 #include "proto/base/utf8.h"
 #include "proto/formats/protobuf/record_internal.h"
 
-#define VALUE_NUMBER 2 /* the field number_value of google.protobuf.Value */
+enum { VALUE_NULL = 1, VALUE_NUMBER }; /* fields of google.protobuf.Value */
 
 struct decoder {
     const struct pb_schema *schema;
@@ -214,6 +214,14 @@ static bool show_any(struct decoder *d, struct pb_span items)
     return true;
 }
 
+/* "NaN" would be read as a string, and a NullValue other than 0 as a number. */
+static bool has_json(struct pb_item kind)
+{
+    if (kind.number == VALUE_NUMBER)
+        return isfinite(pb_real_decode(PB_DOUBLE, kind.value));
+    return kind.number != VALUE_NULL || (int32_t)kind.value == 0;
+}
+
 /* False if the message does not fit its own form. Then it is shown by its fields. */
 static bool show_known(struct decoder *d, const struct pb_message *m, struct pb_span items)
 {
@@ -226,9 +234,8 @@ static bool show_known(struct decoder *d, const struct pb_message *m, struct pb_
         return show_any(d, items);
     if (last > 0 && d->stack.all.items[items.first].number != last)
         return false;
-    if (m->known->form == PB_AS_VALUE && last == VALUE_NUMBER &&
-        !isfinite(pb_real_decode(PB_DOUBLE, pb_last(&d->stack, items).value)))
-        return false; /* "NaN" would be a string */
+    if (m->known->form == PB_AS_VALUE && !has_json(pb_last(&d->stack, items)))
+        return false;
     show_field(d, pb_field_find(m, MAX(last, 1)), items);
     return true;
 }
