@@ -100,7 +100,7 @@ target_link_libraries(sim_tier PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_tier generated)
 
 add_executable(sim_mirror cli.c journal.c disk.c mirror/run.c mirror/cluster.c mirror/fetch.c
-               mirror/check.c ${CMAKE_SOURCE_DIR}/broker/core/cluster/mirroring.c
+               mirror/check.c mirror/tier.c ${CMAKE_SOURCE_DIR}/broker/core/cluster/mirroring.c
                ${CMAKE_SOURCE_DIR}/broker/features/mirror/bounds.c)
 target_compile_definitions(sim_mirror PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_mirror PRIVATE sim_mutable mr_proto)

@@ -372,6 +372,14 @@ void disk_free(struct disk *d)
     free(d);
 }
 
+/* Files have no times, so a segment without timestamps is as old as its creation in this
+ * process. */
+static int64_t disk_written_ms(void *arg, const char *path)
+{
+    (void)arg, (void)path;
+    return -ENOTSUP;
+}
+
 struct fs disk_fs(struct disk *d)
 {
     return (struct fs){.arg = d,
@@ -391,6 +399,7 @@ struct fs disk_fs(struct disk *d)
                        .make_dir = disk_make_dir,
                        .sync_dir = disk_sync_dir,
                        .list = disk_list,
+                       .written_ms = disk_written_ms,
                        .free_bytes = disk_free_bytes};
 }
 

@@ -4,29 +4,51 @@
 #include "broker/features/mirror/bounds.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_txn.h"
+#include "replication/partition/partition_tier.h"
 #include "tests/sim/mirror/world.h"
 
 #define ORPHAN 'x' /* the value of a record that was written after the other cluster failed over */
 
+struct batch {
+    struct batch_header header;
+    struct slice bytes;
+};
+
+/* What a consumer can read from a replica, be it on its disk or in the store. */
 struct batches {
     struct log *log;
-    VEC(struct log_found) list;
+    int64_t start_offset;
+    struct buffer bytes, one;
+    VEC(struct batch) list;
 };
 
 static int batch_note(void *arg, const struct log_found *found)
 {
     struct batches *b = arg;
-    if (batch_last_offset(&found->header) >= log_start_offset(b->log))
-        vec_push(&b->list, *found);
-    return 0;
+    int err = log_load_batch(b->log, found, &b->one);
+    buffer_append_slice(&b->bytes, buffer_slice(&b->one));
+    return err;
 }
 
-static struct batches batches_of(struct partition *p)
+static struct batches batches_of(const struct cluster *c, struct partition *p)
 {
-    struct batches b = {.log = partition_log(p)};
-    if (log_each_header(b.log, 0, batch_note, &b) != 0) /* its disk has stopped */
-        vec_clear(&b.list);
+    struct batches b = {.log = partition_log(p), .start_offset = partition_start_offset(p)};
+    int64_t local = MAX(log_start_offset(b.log), partition_tier_compaction(p).cleaned_offset);
+    struct batch next;
+    store_read(c, p, b.start_offset, local, &b.bytes);
+    if (log_each_header(b.log, MAX(local, b.start_offset), batch_note, &b) != 0)
+        buffer_clear(&b.bytes); /* its disk has stopped */
+    buffer_deinit(&b.one);
+    for (struct slice rest = buffer_slice(&b.bytes);
+         batch_next(&rest, &next.bytes, &next.header) > 0;)
+        vec_push(&b.list, next);
     return b;
+}
+
+static void batches_deinit(struct batches *b)
+{
+    buffer_deinit(&b->bytes);
+    vec_deinit(&b->list);
 }
 
 /* --- Writes --- */
@@ -135,29 +157,31 @@ static void records_write(struct cluster *c, int n, const struct log_producer *p
     w->counters[COUNTER_writes] += err == ERR_NONE;
 }
 
-/* A producer has moved here, and sends its last batch again. */
+/* A producer has moved here, and sends its last batch again. That batch is still on the disk. */
 static void retry(struct cluster *c, int n, int64_t own_offset)
 {
     struct partition *p = c->nodes[n].partition;
-    struct batches all = batches_of(p);
-    struct log_found *last = NULL;
+    struct batches all = batches_of(c, p);
+    struct batch *last = NULL;
     struct partition_append_result result;
     struct buffer batch = {0};
     FOR_EACH (b, all.list.items, all.list.count)
         if (batch_has_producer(&b->header) && !batch_is_transactional(&b->header) &&
             b->header.base_offset < own_offset && b->header.records_count > 0 &&
+            batch_last_offset(&b->header) >= log_start_offset(all.log) &&
             log_producer_last_offset(all.log, b->header.producer_id) ==
                 batch_last_offset(&b->header))
             last = b;
-    if (last != NULL && log_load_batch(all.log, last, &batch) == 0 &&
-        append(c, n, &batch, &result) == ERR_NONE) {
+    if (last != NULL)
+        buffer_append_slice(&batch, last->bytes);
+    if (last != NULL && append(c, n, &batch, &result) == ERR_NONE) {
         if ((!result.duplicate || result.base_offset != last->header.base_offset) &&
             !disk_stopped(c->nodes[n].disk))
             fail(c->w, "%c%d has written a repeated batch twice", c->name, n);
         COUNT(c->w, retries);
     }
     buffer_deinit(&batch);
-    vec_deinit(&all.list);
+    batches_deinit(&all);
 }
 
 void write_one(struct cluster *c, int n)
@@ -246,21 +270,20 @@ static struct view view_of(const struct batches *all)
 {
     struct view view = {0};
     struct map committed = {0}; /* producers whose next marker is a commit */
-    struct buffer batch = {0};
     bool seen[KEYS] = {false};
     memset(view.offsets, -1, sizeof(view.offsets));
     for (size_t i = all->list.count; i > 0; i--) {
         const struct batch_header *h = &all->list.items[i - 1].header;
+        struct slice batch = all->list.items[i - 1].bytes;
         struct control_record marker;
         struct record r;
-        if (h->records_count == 0 || log_load_batch(all->log, &all->list.items[i - 1], &batch) != 0)
+        if (h->records_count == 0)
             continue;
         struct record_iter it =
             record_iter(slice_of(batch.data + BATCH_HEADER_SIZE, batch.size - BATCH_HEADER_SIZE));
         if (batch_is_control(h)) {
             map_remove(&committed, MAP_KEY(h->producer_id));
-            if (batch_control_decode(buffer_slice(&batch), &marker) == 0 &&
-                marker.type == CONTROL_COMMIT)
+            if (batch_control_decode(batch, &marker) == 0 && marker.type == CONTROL_COMMIT)
                 map_put(&committed, MAP_KEY(h->producer_id), &view);
             continue;
         }
@@ -273,7 +296,6 @@ static struct view view_of(const struct batches *all)
         view.offsets[r.key.data[0]] = slice_is_null(r.value) ? -1 : h->base_offset;
     }
     map_deinit(&committed);
-    buffer_deinit(&batch);
     return view;
 }
 
@@ -297,9 +319,9 @@ static bool has_batches(const struct batches *copy, const struct batches *source
 /* Also where the source has deleted the records, and a mirror has filled the offsets. */
 static bool is_like_its_leader(struct cluster *c, const struct batches *copy)
 {
-    struct batches leader = batches_of(c->nodes[leader_of(c)].partition);
-    bool like = has_batches(copy, &leader, log_start_offset(copy->log));
-    vec_deinit(&leader.list);
+    struct batches leader = batches_of(c, c->nodes[leader_of(c)].partition);
+    bool like = has_batches(copy, &leader, copy->start_offset);
+    batches_deinit(&leader);
     return like;
 }
 
@@ -312,9 +334,9 @@ const char *difference(struct world *w, struct cluster *c, int n)
         return "it ends elsewhere";
     if (log_last_stable_offset(partition_log(p), end) != end)
         return "it has an open transaction";
-    struct batches source = batches_of(leader), copy = batches_of(p);
+    struct batches source = batches_of(w->active, leader), copy = batches_of(c, p);
     struct view wanted = view_of(&source), view = view_of(&copy);
-    int64_t start = log_start_offset(source.log);
+    int64_t start = source.start_offset;
     const char *what = NULL;
     if (view.orphans)
         what = "it has records that were written after a failover";
@@ -325,9 +347,9 @@ const char *difference(struct world *w, struct cluster *c, int n)
     else if (!w->compacts && !is_like_its_leader(c, &copy))
         what = "it has another batch than its leader";
     else if (!w->keeps_longer && topic_mirror_partition(topic_of(c), 0).lost_end_offset == 0 &&
-             log_start_offset(copy.log) < start)
+             copy.start_offset < start)
         what = "it has deleted records";
-    vec_deinit(&source.list);
-    vec_deinit(&copy.list);
+    batches_deinit(&source);
+    batches_deinit(&copy);
     return what;
 }

@@ -2,14 +2,19 @@
 #include <stdlib.h>
 
 #include "broker/core/cluster/mirroring.h"
+#include "coord/image/image_tier.h"
+#include "coord/image/level.h"
 #include "proto/base/ids.h"
 #include "replication/log/cleanup/compact.h"
 #include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_purges.h"
 #include "tests/sim/mirror/world.h"
 
-/* At this level elections need no reports of the logs, which only a whole node can make. */
-#define LEVEL 3
+/* At level 3 unclean elections need no reports of the logs, which only a whole node can make. */
+static int level_in(const struct world *w)
+{
+    return w->tiers ? LEVEL_TIER_HOLDS : 3;
+}
 
 const struct uuid TOPIC_ID = {{1}};
 
@@ -70,6 +75,9 @@ static void node_open(struct cluster *c, int n)
     config.log.producer_id_expiration_ms = INT32_MAX;
     config.log.min_cleanable_dirty_ratio = 0;
     config.log.cleaned_offset = node->cleaned_offset;
+    config.log.retention_ms = c->w->tiers ? -1 : config.log.retention_ms;
+    config.log.file_delete_delay_ms = 0;
+    config.log.tier = (struct log_tier_config){c->w->tiers, .local_ms = 1000, .local_bytes = -1};
     node->fs = disk_fs(node->disk);
     node_expect(c, n, node->fs.make_dir(node->fs.arg, "/data"), "makes its folder");
     node_expect(
@@ -92,7 +100,7 @@ void node_start(struct cluster *c, int n)
                                     .former_epoch = MAX(node->broker_epoch, (int64_t)0),
                                     .endpoints = &endpoint,
                                     .endpoints_count = 1,
-                                    .level = LEVEL};
+                                    .level = level_in(c->w)};
     struct buffer command = {0};
     int64_t unique = c->index + 1;
     trace(c->w, "%c%d starts", c->name, n);
@@ -107,6 +115,7 @@ static void node_close(struct node *node)
 {
     if (node->partition != NULL)
         node->cleaned_offset = log_cleaned_offset(partition_log(node->partition));
+    tier_work_deinit(&node->work);
     partition_free(node->partition);
     image_unref(node->img);
     node->partition = NULL;
@@ -169,6 +178,7 @@ void node_apply(struct cluster *c, int n)
                                     .replicas_count = p->replicas_count,
                                     .isr_count = p->isr_count,
                                     .successor = {p->successor >= 0, false, p->successor},
+                                    .tier = head_of(p),
                                     .mirror = mirroring_of(c->img, topic, 0, c->w->now_ms)};
     FOR_EACH (id, p->elr, p->elr_count)
         state.eligible |= *id == n;
@@ -184,7 +194,11 @@ void node_apply(struct cluster *c, int n)
     if (fx.role_changed)
         trace(c->w, "%c%d sees leader %d in epoch %d, and ends at %lld (%lld before)", c->name, n,
               p->leader, p->leader_epoch, (long long)end_now, (long long)end);
-    if (end_now < end && !topic_is_mirrored(topic) && last_epoch >= state.mirror.own_epoch)
+    /* A follower whose last records are not those of the store begins anew, before the store. */
+    bool follows_store = state.tier.end_offset > 0 && end_now <= state.tier.start_offset &&
+                         p->leader != n && last_epoch != state.tier.last_epoch;
+    if (end_now < end && !topic_is_mirrored(topic) && last_epoch >= state.mirror.own_epoch &&
+        !follows_store)
         fail(c->w, "%c%d is promoted, and has cut its own records", c->name, n);
     c->was_cut = c->was_cut || fx.cut;
     c->w->counters[COUNTER_aborts] += !fx.cut && end_now > end;
@@ -214,7 +228,10 @@ void cluster_init(struct cluster *c, struct world *w, char name)
 {
     struct buffer command = {0};
     *c = (struct cluster){.w = w, .name = name, .m = metadata_new()};
-    SUBMIT(c, form_cluster, form_cluster, slice_of(&c->name, 1), .level = LEVEL);
+    SUBMIT(c, form_cluster, form_cluster, slice_of(&c->name, 1), .level = level_in(w));
+    if (w->tiers)
+        metadata_load_resource(c->m, RESOURCE_TIER, TIER_RESOURCE,
+                               (struct image_config){SLICE(TIER_STORES), SLICE("id")});
     command_encode_allocate_producer_ids(&command, &(struct allocate_producer_ids){0});
     CHECK(submit(c, &command, &c->old_id) == ERR_NONE);
     c->first_id = c->old_id;
@@ -232,6 +249,7 @@ void cluster_deinit(struct cluster *c)
         buffer_deinit(&node->follows.bytes);
         buffer_deinit(&node->mirrors.bytes);
     }
+    store_deinit(c);
     image_unref(c->img);
     metadata_free(c->m);
 }

@@ -2,6 +2,7 @@
 #include "proto/base/ids.h"
 #include "proto/records.h"
 #include "replication/partition/partition_purges.h"
+#include "replication/partition/partition_tier.h"
 #include "tests/sim/mirror/world.h"
 
 static void serve(struct cluster *c, int leader, enum partition_read_upto upto, struct flight *f)
@@ -20,6 +21,11 @@ static void serve(struct cluster *c, int leader, enum partition_read_upto upto, 
         f->bytes.size = (size_t)MAX(got, (int64_t)0);
         range->release(range->owner);
     }
+    if (err == ERR_OFFSET_MOVED_TO_TIERED_STORAGE && upto != READ_TO_LOG_END) {
+        store_read(c, node->partition, f->fetch.fetch_offset, read.high_watermark, &f->bytes);
+        err = ERR_NONE;
+        COUNT(c->w, store_reads);
+    }
     f->flies = true;
     f->stable_offset = read.last_stable_offset;
     f->purges = read.log.purges;
@@ -33,6 +39,20 @@ static void serve(struct cluster *c, int leader, enum partition_read_upto upto, 
 }
 
 /* --- Followers --- */
+
+static void serve_tail(struct cluster *c, int leader, struct flight *f)
+{
+    buffer_clear(&f->bytes);
+    int64_t offset = partition_tail(c->nodes[leader].partition, &f->bytes);
+    f->flies = true;
+    f->purges = (struct log_purges){0};
+    f->answer = (struct fetched){.error_code = ERR_OFFSET_MOVED_TO_TIERED_STORAGE,
+                                 .leader_epoch = f->fetch.leader_epoch,
+                                 .records = buffer_slice(&f->bytes),
+                                 .diverging_epoch = -1,
+                                 .tail_offset = offset};
+    COUNT(c->w, tails);
+}
 
 static enum error_code tell_leader(struct cluster *c, int leader, const struct follower_fetch *f)
 {
@@ -93,16 +113,18 @@ void follower_step(struct cluster *c, int n)
             (void)tell_leader(c, leader, &f->fetch);
         return;
     }
-    f->fetch = (struct follower_fetch){.replica = n,
-                                       .broker_epoch = node->broker_epoch,
-                                       .log_start_offset =
-                                           log_stored_start_offset(partition_log(node->partition))};
+    f->fetch =
+        (struct follower_fetch){.replica = n,
+                                .broker_epoch = node->broker_epoch,
+                                .log_start_offset = partition_stored_start_offset(node->partition)};
     if (!partition_fetch_position(node->partition, &f->fetch.fetch_offset,
                                   &f->fetch.last_fetched_epoch, &f->fetch.leader_epoch))
         return;
     enum error_code err = tell_leader(c, leader, &f->fetch);
     if (err == ERR_NONE || err == ERR_OFFSET_OUT_OF_RANGE)
         serve(c, leader, READ_TO_LOG_END, f);
+    else if (err == ERR_OFFSET_MOVED_TO_TIERED_STORAGE)
+        serve_tail(c, leader, f);
 }
 
 /* --- The leader of a mirror --- */
@@ -136,6 +158,8 @@ static void need_serve(struct cluster *c, int n, struct mirror_need need)
         node_expect(c, n, partition_mirror_begin(c->nodes[n].partition, need.offset, &fx),
                     "begins");
         COUNT(c->w, begins);
+    } else if (need.kind == NEED_STORED) {
+        c->w->stored_end = true;
     } else if (need.kind != NEED_NOTHING) {
         fail(c->w, "%c%d gives up the copy at %lld", c->name, n, (long long)need.offset);
     }

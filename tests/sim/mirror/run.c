@@ -2,6 +2,8 @@
 #include <stdio.h>
 
 #include "broker/features/mirror/bounds.h"
+#include "coord/image/image_tier.h"
+#include "replication/partition/tier_compaction.h"
 #include "tests/sim/mirror/world.h"
 
 #define STEP_MS         20
@@ -43,6 +45,8 @@ static void plan_draw(struct world *w, uint64_t seed)
     w->deletes = !w->compacts && draw(w, 2) == 0;
     w->loses = !w->compacts && !w->deletes && draw(w, 2) == 0;
     w->keeps_longer = w->deletes && draw(w, 2) == 0;
+    w->tiers = seed % 5 == 3;
+    w->loses = w->loses && !w->tiers;
 }
 
 static void print_plan(uint64_t seed)
@@ -50,8 +54,9 @@ static void print_plan(uint64_t seed)
     struct world w = {0};
     plan_draw(&w, seed);
     printf("plan: fault_ms=%d away_ms=%d change_ms=%d compacts=%d deletes=%d loses=%d "
-           "keeps_longer=%d\n",
-           w.fault_ms, w.away_ms, w.change_ms, w.compacts, w.deletes, w.loses, w.keeps_longer);
+           "keeps_longer=%d tiers=%d\n",
+           w.fault_ms, w.away_ms, w.change_ms, w.compacts, w.deletes, w.loses, w.keeps_longer,
+           w.tiers);
 }
 
 /* --- The operator --- */
@@ -94,6 +99,10 @@ static void failback(struct world *w)
     struct mirror_partition end = topic_mirror_partition(topic_of(w->active), 0);
     if (end.end_offset < 0)
         return;
+    struct partition_tier head = head_of(topic_of(w->passive)->partitions);
+    w->stored_end = head.start_offset < head.end_offset; /* the metadata refuses that */
+    if (w->stored_end)
+        return;
     mirror_create(w, w->passive, w->active);
     state_change(
         w->passive, MIRROR_FOLLOWING,
@@ -124,6 +133,8 @@ static bool all_follow(const struct cluster *c)
         cleaned = MAX(cleaned, node->partition != NULL
                                    ? log_cleaned_offset(partition_log(node->partition))
                                    : node->cleaned_offset);
+    struct slice index = head_of(topic_of(c->w->active)->partitions).index;
+    cleaned = MAX(cleaned, tier_compaction_decode(&index).cleaned_offset);
     FOR_EACH (node, c->nodes, NODES)
         if (node->partition == NULL || !partition_is_mirrored(node->partition) ||
             (cleaned > 0 &&
@@ -167,7 +178,7 @@ static void operate(struct world *w)
     } else if (!follows || w->healing || !all_follow(w->passive) ||
                draw(w, w->change_ms) >= STEP_MS) {
         return;
-    } else if (draw(w, 4) == 0) {
+    } else if ((draw(w, 4) == 0) != w->tiers) { /* a store allows no failback */
         mirror_create(w, w->active, w->passive);
         state_change(w->active, MIRROR_SEALED, NULL);
     } else {
@@ -194,6 +205,9 @@ static void records_delete(struct world *w, struct cluster *c, int leader)
     struct partition *p = c->nodes[leader].partition;
     int64_t start, offset = partition_high_watermark(p) - draw(w, 2) * draw(w, 10);
     if (partition_delete_records(p, MAX(offset, (int64_t)0), &start) != ERR_NONE)
+        return;
+    if (w->tiers && SUBMIT(c, tier_commit, tier_commit, TOPIC_ID, 0, partition_leader_epoch(p),
+                           TIER_RAISE_START, .start_offset = start, .index = SLICE("")) != ERR_NONE)
         return;
     trace(w, "%c%d deletes below %lld", c->name, leader, (long long)start);
     w->deleted_offset = MAX(w->deleted_offset, start);
@@ -262,7 +276,9 @@ static void node_step(struct world *w, struct cluster *c, int n)
         write_one(c, n);
     if (draw(w, 3) > 0)
         node_flush(c, n);
-    if (w->compacts && draw(w, 20) == 0)
+    if (w->tiers && draw(w, 4) == 0)
+        tier_step(c, n);
+    else if (!w->tiers && w->compacts && draw(w, 20) == 0)
         node_compact(c, n);
     if (w->now_ms % 2000 == 0 || partition_high_watermark(node->partition) < node->high_watermark)
         node->high_watermark = partition_high_watermark(node->partition);
@@ -288,7 +304,8 @@ static void step(struct world *w)
 
 static void world_begin(struct world *w)
 {
-    struct create_topic topic = {SLICE("t"), TOPIC_ID, 1, NODES, NULL, 0, NULL, 0};
+    struct image_config tiered = {TIER_ENABLE, SLICE("true")};
+    struct create_topic topic = {SLICE("t"), TOPIC_ID, 1, NODES, NULL, 0, &tiered, w->tiers};
     w->active = &w->clusters[0];
     w->passive = &w->clusters[1];
     cluster_init(w->active, w, 'A');
@@ -315,11 +332,12 @@ static bool run(uint64_t seed, int64_t counters[COUNTERS_MAX], char failure[FAIL
     failure[0] = '\0';
     plan_draw(&w, seed);
     world_begin(&w);
-    while (failure[0] == '\0' && !is_healed(&w, &what)) {
+    while (failure[0] == '\0' && !w.stored_end && !is_healed(&w, &what)) {
         if (w.now_ms >= END_MS)
             fail(&w, "replica %s differs in the end: %s", w.differs, what);
         step(&w);
     }
+    counters[COUNTER_stored_ends] += w.stored_end;
     counters[COUNTER_simulated_ms] += w.now_ms - START_MS;
     FOR_EACH (c, w.clusters, 2)
         cluster_deinit(c);

@@ -4,6 +4,7 @@
  *   run.c      the seed's plan, faults, the changes of sides, and the main loop
  *   cluster.c  a cluster's metadata, and its nodes
  *   fetch.c    followers, and the leader that follows the other cluster
+ *   tier.c     a cluster's store, and the jobs that fill it
  *   check.c    what clients write, and what the logs must have
  */
 #pragma once
@@ -11,6 +12,7 @@
 #include "coord/image/image_mirrors.h"
 #include "coord/metadata/metadata.h"
 #include "replication/partition/partition_mirror.h"
+#include "replication/tier/job.h"
 #include "tests/sim/cli.h"
 #include "tests/sim/disk.h"
 
@@ -28,6 +30,10 @@
     X(anew)                                                                                        \
     X(losses)                                                                                      \
     X(begins)                                                                                      \
+    X(heads)                                                                                       \
+    X(tails)                                                                                       \
+    X(store_reads)                                                                                 \
+    X(stored_ends)                                                                                 \
     X(failovers)                                                                                   \
     X(aborts) X(reversals) X(failbacks) X(retries) X(same_ids) X(refusals) X(simulated_ms)
 #define COUNTER_ID(name) COUNTER_##name,
@@ -52,6 +58,7 @@ struct node {
     int64_t broker_epoch, cleaned_offset, back_ms;
     int64_t high_watermark; /* as in its checkpoint */
     struct flight follows, mirrors;
+    struct tier_work work;
 };
 
 struct cluster {
@@ -62,10 +69,11 @@ struct cluster {
     int64_t index;
     struct buffer command; /* for SUBMIT */
     struct node nodes[NODES];
-    int64_t first_id; /* of its producers */
-    int64_t old_id;   /* one that it gave out before it had a mirror */
-    bool was_cut;     /* committed records were removed */
-    bool orphaned;    /* the other cluster has failed over, and this one does not know */
+    struct map objects; /* of its store: key -> struct buffer */
+    int64_t first_id;   /* of its producers */
+    int64_t old_id;     /* one that it gave out before it had a mirror */
+    bool was_cut;       /* committed records were removed */
+    bool orphaned;      /* the other cluster has failed over, and this one does not know */
 };
 
 struct world {
@@ -73,9 +81,10 @@ struct world {
     int64_t now_ms;
     /* the plan */
     int fault_ms, away_ms, change_ms;
-    bool compacts, deletes, loses, keeps_longer;
+    bool compacts, deletes, loses, keeps_longer, tiers;
 
     bool healing;
+    bool stored_end; /* a store has what had to be cut, so an operator would delete that topic */
     int64_t cut_until_ms; /* the line between the clusters */
     struct cluster clusters[2];
     struct cluster *active, *passive;
@@ -116,6 +125,14 @@ void node_expect(struct cluster *c, int n, int err, const char *doing);
 /* fetch.c */
 void follower_step(struct cluster *c, int n);
 void mirror_step(struct cluster *c, int n, struct cluster *source);
+
+/* tier.c */
+struct partition_tier head_of(const struct image_partition *p);
+void tier_step(struct cluster *c, int n);
+/* Appends the batches that end within [from, end), of those that the replica's head names. */
+void store_read(const struct cluster *c, const struct partition *p, int64_t from, int64_t end,
+                struct buffer *out);
+void store_deinit(struct cluster *c);
 
 /* check.c */
 void write_one(struct cluster *c, int n);
