@@ -177,11 +177,11 @@ static int resource_find(struct call *t, struct acl filter, struct acls *found)
 
 static int create(struct call *t, struct acls *e)
 {
-    print("Adding ACLs for resource `" SLICE_FMT "`: \n ",
-          SLICE_ARG(resource_text(t, e->list.items)));
+    print_text("Adding ACLs for resource `" SLICE_FMT "`: \n ",
+               SLICE_ARG(resource_text(t, e->list.items)));
     FOR_EACH (acl, e->list.items, e->list.count)
-        print("\t" SLICE_FMT "\n", SLICE_ARG(entry_text(t, acl)));
-    print("\n");
+        print_text("\t" SLICE_FMT "\n", SLICE_ARG(entry_text(t, acl)));
+    print_text("\n");
     return acls_create(&t->cluster, e);
 }
 
@@ -192,8 +192,8 @@ static int resource_add(struct call *t, struct acl resource, unsigned operations
     FOR_EACH (acl, old.list.items, old.list.count)
         for (size_t i = 0; i < wanted.list.count; i++)
             if (acl_compare(acl, &wanted.list.items[i]) == 0) {
-                print("Acl (pattern=" SLICE_FMT ", entry=" SLICE_FMT ") already exists.\n",
-                      SLICE_ARG(resource_text(t, acl)), SLICE_ARG(entry_text(t, acl)));
+                print_text("Acl (pattern=" SLICE_FMT ", entry=" SLICE_FMT ") already exists.\n",
+                           SLICE_ARG(resource_text(t, acl)), SLICE_ARG(entry_text(t, acl)));
                 vec_remove(&wanted.list, i);
             }
     if (status == STATUS_DONE && wanted.list.count > 0)
@@ -265,12 +265,12 @@ static void listed_print(struct call *t, struct slice principal)
             continue;
         if (last == NULL || last->resource != acl->resource || last->pattern != acl->pattern ||
             !slice_equal(last->name, acl->name))
-            print("%sCurrent ACLs for resource `" SLICE_FMT "`:\n", last != NULL ? "\n" : "",
-                  SLICE_ARG(resource_text(t, acl)));
-        print("\t" SLICE_FMT "\n", SLICE_ARG(entry_text(t, acl)));
+            print_text("%sCurrent ACLs for resource `" SLICE_FMT "`:\n", last != NULL ? "\n" : "",
+                       SLICE_ARG(resource_text(t, acl)));
+        print_text("\t" SLICE_FMT "\n", SLICE_ARG(entry_text(t, acl)));
         last = acl;
     }
-    print("%s", last != NULL ? "\n" : "");
+    print_text("%s", last != NULL ? "\n" : "");
 }
 
 static int list(struct call *t)
@@ -283,7 +283,7 @@ static int list(struct call *t)
     if (!call_has(t, "principal"))
         listed_print(t, SLICE_NULL);
     for (size_t at = 0; (principal = call_next(t, "principal", &at)) != NULL;) {
-        print("ACLs for principal `%s`\n", principal);
+        print_text("ACLs for principal `%s`\n", principal);
         listed_print(t, slice_trim(slice_from_text(principal)));
     }
     return STATUS_DONE;

@@ -5,17 +5,17 @@
 static void versions_print(const struct channel *channel)
 {
     const struct api_versions_response *all = channel->versions;
-    print("(");
+    print_text("(");
     FOR_EACH (v, all->api_keys, all->api_keys_count) {
         const struct api_info *api = api_find(v->api_key);
-        print("%s\n\t%s(%d): %d", v > all->api_keys ? "," : "", api != NULL ? api->name : "UNKNOWN",
-              v->api_key, v->min_version);
+        print_text("%s\n\t%s(%d): %d", v > all->api_keys ? "," : "",
+                   api != NULL ? api->name : "UNKNOWN", v->api_key, v->min_version);
         if (v->max_version != v->min_version)
-            print(" to %d", v->max_version);
+            print_text(" to %d", v->max_version);
         if (api != NULL)
-            print(" [usable: %d]", MIN(v->max_version, api->version_max));
+            print_text(" [usable: %d]", MIN(v->max_version, api->version_max));
     }
-    print("\n)\n");
+    print_text("\n)\n");
 }
 
 int api_versions_run(struct call *t)
@@ -25,12 +25,13 @@ int api_versions_run(struct call *t)
         return STATUS_REFUSED;
     FOR_EACH (b, cluster.brokers, cluster.brokers_count) {
         struct cluster_node *node = cluster_node(&t->cluster, b->broker_id);
-        print(SLICE_FMT ":%d (id: %d rack: " SLICE_FMT " isFenced: false) -> ", SLICE_ARG(b->host),
-              b->port, b->broker_id, SLICE_ARG(slice_is_null(b->rack) ? SLICE("null") : b->rack));
+        print_text(SLICE_FMT ":%d (id: %d rack: " SLICE_FMT " isFenced: false) -> ",
+                   SLICE_ARG(b->host), b->port, b->broker_id,
+                   SLICE_ARG(slice_is_null(b->rack) ? SLICE("null") : b->rack));
         if (node != NULL && cluster_stream(&t->cluster, node))
             versions_print(node->stream);
         else
-            print("ERROR: it cannot be reached from here\n");
+            print_text("ERROR: it cannot be reached from here\n");
     }
     return STATUS_DONE;
 }

@@ -7,7 +7,7 @@ static int cluster_id(struct call *t)
     struct describe_cluster_response cluster;
     if (call_connect(t) || call_brokers(t, false, &cluster))
         return STATUS_REFUSED;
-    print("Cluster ID: " SLICE_FMT "\n", SLICE_ARG(cluster.cluster_id));
+    print_text("Cluster ID: " SLICE_FMT "\n", SLICE_ARG(cluster.cluster_id));
     return STATUS_DONE;
 }
 
@@ -44,7 +44,7 @@ static int unregister(struct call *t)
         return STATUS_REFUSED;
     if (out.error_code != ERR_NONE)
         return say_refused(out.error_code, out.error_message, "broker %d", (int)id);
-    print("Broker %d is no longer registered.\n", (int)id);
+    print_text("Broker %d is no longer registered.\n", (int)id);
     return STATUS_DONE;
 }
 

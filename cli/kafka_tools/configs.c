@@ -122,13 +122,13 @@ static void config_print(const struct describe_configs_config *config)
                                           "DYNAMIC_BROKER_LOGGER_CONFIG",
                                           "DYNAMIC_CLIENT_METRICS_CONFIG",
                                           "DYNAMIC_GROUP_CONFIG"};
-    print("  " SLICE_FMT "=" SLICE_FMT " sensitive=%s synonyms={", SLICE_ARG(config->name),
-          SLICE_ARG(or_null(config->value)), config->is_sensitive ? "true" : "false");
+    print_text("  " SLICE_FMT "=" SLICE_FMT " sensitive=%s synonyms={", SLICE_ARG(config->name),
+               SLICE_ARG(or_null(config->value)), config->is_sensitive ? "true" : "false");
     FOR_EACH (it, config->synonyms, config->synonyms_count)
-        print("%s%s:" SLICE_FMT "=" SLICE_FMT, it > config->synonyms ? ", " : "",
-              SOURCES[(uint8_t)it->source < ARRAY_COUNT(SOURCES) ? it->source : 0],
-              SLICE_ARG(it->name), SLICE_ARG(or_null(it->value)));
-    print("}\n");
+        print_text("%s%s:" SLICE_FMT "=" SLICE_FMT, it > config->synonyms ? ", " : "",
+                   SOURCES[(uint8_t)it->source < ARRAY_COUNT(SOURCES) ? it->source : 0],
+                   SLICE_ARG(it->name), SLICE_ARG(or_null(it->value)));
+    print_text("}\n");
 }
 
 static int resource_print(struct call *t, const struct entity_type *type, struct slice name)
@@ -139,10 +139,10 @@ static int resource_print(struct call *t, const struct entity_type *type, struct
     if (config_describe(&t->cluster, (int8_t)type->resource, name, NULL, 0, &found))
         return STATUS_REFUSED;
     if (name.size == 0)
-        print("Default configs for %s in the cluster are:\n", type->plural);
+        print_text("Default configs for %s in the cluster are:\n", type->plural);
     else
-        print("%s configs for %.*s " SLICE_FMT " are:\n", all ? "All" : "Dynamic", SINGULAR(type),
-              SLICE_ARG(name));
+        print_text("%s configs for %.*s " SLICE_FMT " are:\n", all ? "All" : "Dynamic",
+                   SINGULAR(type), SLICE_ARG(name));
     FOR_EACH (config, found.configs, found.configs_count)
         if (all || source == SOURCE_LOGGER || config->config_source == (int8_t)source)
             config_print(config);
@@ -202,8 +202,8 @@ static int describe(struct call *t)
             found = true;
         }
     if (status == STATUS_DONE && !found)
-        print("The %.*s '" SLICE_FMT "' doesn't exist and doesn't have dynamic config.\n",
-              SINGULAR(one->type), SLICE_ARG(one->name));
+        print_text("The %.*s '" SLICE_FMT "' doesn't exist and doesn't have dynamic config.\n",
+                   SINGULAR(one->type), SLICE_ARG(one->name));
     return status;
 }
 
@@ -284,10 +284,10 @@ static int alter(struct call *t)
                                               : resource_alter(t, one, &changes)))
         return STATUS_REFUSED;
     if (one->is_default)
-        print("Completed updating default config for %s in the cluster.\n", one->type->plural);
+        print_text("Completed updating default config for %s in the cluster.\n", one->type->plural);
     else
-        print("Completed updating config for %.*s " SLICE_FMT ".\n", SINGULAR(one->type),
-              SLICE_ARG(one->name));
+        print_text("Completed updating config for %.*s " SLICE_FMT ".\n", SINGULAR(one->type),
+                   SLICE_ARG(one->name));
     return STATUS_DONE;
 }
 

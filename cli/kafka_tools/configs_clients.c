@@ -61,8 +61,8 @@ static void quota_print(struct describe_client_quotas_entry *entry)
         buffer_printf(&values, "%s" SLICE_FMT "=", values.size > 0 ? ", " : "", SLICE_ARG(it->key));
         java_double(&values, it->value);
     }
-    print("Quota configs for " SLICE_FMT " are " SLICE_FMT "\n", SLICE_ARG(buffer_slice(&who)),
-          SLICE_ARG(buffer_slice(&values)));
+    print_text("Quota configs for " SLICE_FMT " are " SLICE_FMT "\n", SLICE_ARG(buffer_slice(&who)),
+               SLICE_ARG(buffer_slice(&values)));
     buffer_deinit(&who);
     buffer_deinit(&values);
 }
@@ -130,13 +130,14 @@ static int passwords_describe(struct call *t, struct slice name)
         if (one->error_code != ERR_NONE)
             return say_refused(one->error_code, one->error_message, "user " SLICE_FMT,
                                SLICE_ARG(one->user));
-        print("SCRAM credential configs for user-principal '" SLICE_FMT "' are ",
-              SLICE_ARG(one->user));
+        print_text("SCRAM credential configs for user-principal '" SLICE_FMT "' are ",
+                   SLICE_ARG(one->user));
         FOR_EACH (it, one->credential_infos, one->credential_infos_count)
-            print("%s%s=iterations=%d", it > one->credential_infos ? ", " : "",
-                  MECHANISMS[(uint8_t)it->mechanism < ARRAY_COUNT(MECHANISMS) ? it->mechanism : 0],
-                  it->iterations);
-        print("\n");
+            print_text(
+                "%s%s=iterations=%d", it > one->credential_infos ? ", " : "",
+                MECHANISMS[(uint8_t)it->mechanism < ARRAY_COUNT(MECHANISMS) ? it->mechanism : 0],
+                it->iterations);
+        print_text("\n");
     }
     return STATUS_DONE;
 }

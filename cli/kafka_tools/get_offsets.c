@@ -99,8 +99,8 @@ static int offsets_print(struct call *t, const struct rules *r, int64_t time)
             say_refused(place->error_code, SLICE_NULL, SLICE_FMT ":%d is left out",
                         SLICE_ARG(place->topic), place->partition);
         else if (place->offset >= 0)
-            print(SLICE_FMT ":%d:%lld\n", SLICE_ARG(place->topic), place->partition,
-                  (long long)place->offset);
+            print_text(SLICE_FMT ":%d:%lld\n", SLICE_ARG(place->topic), place->partition,
+                       (long long)place->offset);
     }
     return STATUS_DONE;
 }

@@ -85,7 +85,7 @@ static int list(struct call *t)
         if (types || states)
             columns_add_text(&table, g->group_id);
         else
-            print(SLICE_FMT "\n", SLICE_ARG(g->group_id));
+            print_text(SLICE_FMT "\n", SLICE_ARG(g->group_id));
         if (types)
             columns_add(&table, "%s",
                         names_find_word("consumer", g->group_type) >= 0 ? "Consumer" : "Classic");
@@ -118,21 +118,22 @@ static int delete_groups(struct call *t)
             continue;
         }
         if (failures++ == 0)
-            print("\nError: Deletion of some consumer groups failed:\n");
-        print("* Group '" SLICE_FMT "' could not be deleted due to: %s\n", SLICE_ARG(it->key),
-              error == ERR_GROUP_ID_NOT_FOUND
-                  ? "GroupIdNotFoundException: The group id does not exist."
-              : error == ERR_NON_EMPTY_GROUP ? "GroupNotEmptyException: The group is not empty."
-                                             : error_name(error));
+            print_text("\nError: Deletion of some consumer groups failed:\n");
+        print_text("* Group '" SLICE_FMT "' could not be deleted due to: %s\n", SLICE_ARG(it->key),
+                   error == ERR_GROUP_ID_NOT_FOUND
+                       ? "GroupIdNotFoundException: The group id does not exist."
+                   : error == ERR_NON_EMPTY_GROUP
+                       ? "GroupNotEmptyException: The group is not empty."
+                       : error_name(error));
         if (error != ERR_GROUP_ID_NOT_FOUND)
             status = say_refused(error, SLICE_NULL, "group " SLICE_FMT, SLICE_ARG(it->key));
     }
     if (failures == 0 && status == STATUS_DONE)
-        print("Deletion of requested consumer groups (" SLICE_FMT ") was successful.\n",
-              SLICE_ARG(buffer_slice(&gone)));
+        print_text("Deletion of requested consumer groups (" SLICE_FMT ") was successful.\n",
+                   SLICE_ARG(buffer_slice(&gone)));
     else if (gone.size > 0)
-        print("\nThese consumer groups were deleted successfully: " SLICE_FMT "\n",
-              SLICE_ARG(buffer_slice(&gone)));
+        print_text("\nThese consumer groups were deleted successfully: " SLICE_FMT "\n",
+                   SLICE_ARG(buffer_slice(&gone)));
     buffer_deinit(&gone);
     return status;
 }
@@ -168,7 +169,7 @@ static int deleted_print(struct slice id, const struct offset_delete_response *o
     struct columns table = {0};
     int16_t error = ERR_NONE;
     if (out->error_code == ERR_GROUP_ID_NOT_FOUND) {
-        print("\nError: The group id does not exist.\n");
+        print_text("\nError: The group id does not exist.\n");
         return STATUS_DONE;
     }
     if (out->error_code != ERR_NONE)
@@ -186,8 +187,9 @@ static int deleted_print(struct slice id, const struct offset_delete_response *o
                 columns_add(&table, "Error: %s", error_name(error = p->error_code));
         }
     if (error == ERR_NONE)
-        print("Request succeeded for deleting offsets from group " SLICE_FMT ".\n", SLICE_ARG(id));
-    print("\n");
+        print_text("Request succeeded for deleting offsets from group " SLICE_FMT ".\n",
+                   SLICE_ARG(id));
+    print_text("\n");
     columns_print(&table);
     return error == ERR_NONE ? STATUS_DONE : say_refused(error, SLICE_NULL, "some offsets stay");
 }

@@ -131,7 +131,7 @@ static int group_print(struct call *t, const struct group *g)
     struct columns table = {0};
     bool verbose = call_has(t, "verbose");
     if (g->error_code == ERR_GROUP_ID_NOT_FOUND) {
-        print("\nError: Consumer group '" SLICE_FMT "' does not exist.\n", SLICE_ARG(g->id));
+        print_text("\nError: Consumer group '" SLICE_FMT "' does not exist.\n", SLICE_ARG(g->id));
         return STATUS_DONE;
     }
     if (g->error_code != ERR_NONE)
@@ -146,7 +146,7 @@ static int group_print(struct call *t, const struct group *g)
     else if (g->parts.count > 0)
         offsets_add(&table, g, verbose);
     if (table.cells.count > 0)
-        print("\n");
+        print_text("\n");
     columns_print(&table);
     return STATUS_DONE;
 }

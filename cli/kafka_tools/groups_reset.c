@@ -210,8 +210,9 @@ static void plan_add(struct reset *r, const struct group *plan, const struct pla
     FOR_EACH (p, places, plan->parts.count) {
         if (call_has(r->call, "export")) {
             if (r->several)
-                print(SLICE_FMT ",", SLICE_ARG(plan->id));
-            print(SLICE_FMT ",%d,%lld\n", SLICE_ARG(p->topic), p->partition, (long long)p->offset);
+                print_text(SLICE_FMT ",", SLICE_ARG(plan->id));
+            print_text(SLICE_FMT ",%d,%lld\n", SLICE_ARG(p->topic), p->partition,
+                       (long long)p->offset);
             continue;
         }
         if (r->table.cells.count == 0) {
@@ -238,9 +239,9 @@ static int plan_make(struct reset *r, struct plan *plan)
         now.error_code != ERR_GROUP_ID_NOT_FOUND)
         status = say_refused(now.error_code, SLICE_NULL, "group " SLICE_FMT, SLICE_ARG(id));
     if (status == STATUS_DONE && now.members_count > 0) {
-        print("\nError: Assignments can only be reset if the group '" SLICE_FMT
-              "' is inactive, but the current state is " SLICE_FMT ".\n",
-              SLICE_ARG(id), SLICE_ARG(now.state));
+        print_text("\nError: Assignments can only be reset if the group '" SLICE_FMT
+                   "' is inactive, but the current state is " SLICE_FMT ".\n",
+                   SLICE_ARG(id), SLICE_ARG(now.state));
     }
     if (status == STATUS_DONE && (now.members_count == 0 || !call_has(r->call, "execute")))
         status = partitions_choose(r, &now, &plan->group) ||
@@ -285,7 +286,7 @@ int consumer_groups_reset(struct call *t)
         vec_deinit(&it->group.parts);
     vec_deinit(&r.plans);
     if (status == STATUS_DONE || r.table.cells.count > 0)
-        print("\n");
+        print_text("\n");
     columns_print(&r.table);
     buffer_deinit(&r.file);
     return status;

@@ -10,7 +10,7 @@
 
 #define DIGITS_MAX 17 /* they tell any two doubles apart */
 
-void print(const char *fmt, ...)
+void print_text(const char *fmt, ...)
 {
     static int terminal = -1;
     struct buffer shown = {0};
@@ -87,8 +87,8 @@ void columns_print(struct columns *c)
 {
     for (size_t i = 0; i < c->cells.count; i++) {
         size_t column = i % c->widths.count;
-        print("%-*s%c", c->widths.items[column], c->cells.items[i],
-              column + 1 < c->widths.count ? ' ' : '\n');
+        print_text("%-*s%c", c->widths.items[column], c->cells.items[i],
+                   column + 1 < c->widths.count ? ' ' : '\n');
         free(c->cells.items[i]);
     }
     vec_deinit(&c->cells);

@@ -5,7 +5,7 @@
 #include "proto/base/vec.h"
 
 /* Prints to standard output. A terminal obeys nothing in the text. */
-void print(const char *fmt, ...) PRINTF(1, 2);
+void print_text(const char *fmt, ...) PRINTF(1, 2);
 /* Appends a number as Java's Double.toString() writes it: 1024.0, 2.0E7. */
 void java_double(struct buffer *out, double number);
 

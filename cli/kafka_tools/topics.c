@@ -11,7 +11,7 @@ static int refused(int16_t error_code, struct slice message, struct slice topic)
 {
     if (error_code == ERR_NONE)
         return STATUS_DONE;
-    print(FAILED SLICE_FMT "\n", SLICE_ARG(message));
+    print_text(FAILED SLICE_FMT "\n", SLICE_ARG(message));
     return say_refused(error_code, message, "topic " SLICE_FMT "%s", SLICE_ARG(topic),
                        error_code == ERR_TOPIC_ALREADY_EXISTS ? ": TopicExistsException" : "");
 }
@@ -35,8 +35,8 @@ int topics_find(struct call *t, struct metadata_response *out)
     out->topics_count = kept;
     if (kept > 0 || call_has(t, "if-exists") || (!by_id && name == NULL))
         return STATUS_DONE;
-    print(FAILED "Topic%s '%s' does not exist as expected\n", by_id ? "Id" : "",
-          by_id ? id_text : name);
+    print_text(FAILED "Topic%s '%s' does not exist as expected\n", by_id ? "Id" : "",
+               by_id ? id_text : name);
     return say(STATUS_REFUSED, "topic %s does not exist", by_id ? id_text : name);
 }
 
@@ -49,9 +49,9 @@ static int list(struct call *t)
     if (status != STATUS_DONE)
         return status;
     FOR_EACH (topic, m.topics, m.topics_count)
-        print(SLICE_FMT "\n", SLICE_ARG(topic->name));
+        print_text(SLICE_FMT "\n", SLICE_ARG(topic->name));
     if (m.topics_count == 0)
-        print("\n");
+        print_text("\n");
     return STATUS_DONE;
 }
 
@@ -118,7 +118,7 @@ static int create(struct call *t)
     if (out.topics->error_code == ERR_TOPIC_ALREADY_EXISTS && call_has(t, "if-not-exists"))
         return STATUS_DONE;
     if (out.topics->error_code == ERR_NONE)
-        print("Created topic %s.\n", name);
+        print_text("Created topic %s.\n", name);
     return refused(out.topics->error_code, out.topics->error_message, topic.name);
 }
 

@@ -57,20 +57,21 @@ static bool is_reported(const struct description *d,
 
 static void ids_print(const char *label, const int32_t *ids, int32_t count)
 {
-    print("\t%s: ", label);
+    print_text("\t%s: ", label);
     for (int32_t i = 0; i < count; i++)
-        print("%s%d", i > 0 ? "," : "", ids[i]);
+        print_text("%s%d", i > 0 ? "," : "", ids[i]);
 }
 
 static void partition_print(const struct description *d,
                             const struct describe_topic_partitions_partition *p)
 {
     const struct list_partition_reassignments_partition *move = move_find(d, p->partition_index);
-    print("\tTopic: " SLICE_FMT "\tPartition: %d", SLICE_ARG(d->topic->name), p->partition_index);
+    print_text("\tTopic: " SLICE_FMT "\tPartition: %d", SLICE_ARG(d->topic->name),
+               p->partition_index);
     if (p->leader_id >= 0)
-        print("\tLeader: %d", p->leader_id);
+        print_text("\tLeader: %d", p->leader_id);
     else
-        print("\tLeader: none");
+        print_text("\tLeader: none");
     ids_print("Replicas", p->replica_nodes, p->replica_nodes_count);
     ids_print("Isr", p->isr_nodes, p->isr_nodes_count);
     if (move != NULL) {
@@ -79,7 +80,7 @@ static void partition_print(const struct description *d,
     }
     ids_print("Elr", p->eligible_leader_replicas, p->eligible_leader_replicas_count);
     ids_print("LastKnownElr", p->last_known_elr, p->last_known_elr_count);
-    print("\n");
+    print_text("\n");
 }
 
 static int partitions_print(const struct description *d)
@@ -123,10 +124,10 @@ static void head_print(const struct description *d)
                           SLICE_ARG(config->name), SLICE_ARG(config->value));
     uuid_to_text(topic->topic_id, id);
     if (configs.size > 0 || !call_has(d->call, "topics-with-overrides"))
-        print("Topic: " SLICE_FMT "\tTopicId: %s\tPartitionCount: %d\tReplicationFactor: %d"
-              "\tConfigs: " SLICE_FMT "\n",
-              SLICE_ARG(topic->name), id, topic->partitions_count, replicas,
-              SLICE_ARG(buffer_slice(&configs)));
+        print_text("Topic: " SLICE_FMT "\tTopicId: %s\tPartitionCount: %d\tReplicationFactor: %d"
+                   "\tConfigs: " SLICE_FMT "\n",
+                   SLICE_ARG(topic->name), id, topic->partitions_count, replicas,
+                   SLICE_ARG(buffer_slice(&configs)));
     buffer_deinit(&configs);
 }
 

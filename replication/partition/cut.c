@@ -194,6 +194,6 @@ enum error_code partition_cut(struct partition *p, const struct cut *cut,
     p->high_watermark = MAX(MIN(p->high_watermark, end), MIN(log_start_offset(p->log), end));
     p->raised_watermark = p->high_watermark;
     p->epoch_start_offset = MIN(p->epoch_start_offset, end);
-    compare_after_cut(p);
+    partition_compare_after_cut(p);
     return err;
 }

@@ -103,7 +103,7 @@ static enum error_code become_follower(struct partition *p, int64_t now_ms,
         return partition_cut(p, &(struct cut){CUT_DIVERGED, p->high_watermark, .wall_ms = now_ms},
                              fx);
     enum error_code err = mirror_cut(p, fx);
-    compare_begin(p);
+    partition_compare_begin(p);
     return err;
 }
 

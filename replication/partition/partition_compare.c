@@ -14,7 +14,7 @@ static int64_t next_offset(const struct partition *p)
     return MAX(p->compare.offset, log_start_offset(p->log));
 }
 
-void compare_begin(struct partition *p)
+void partition_compare_begin(struct partition *p)
 {
     p->compare = (struct partition_compare){COMPARE_DONE, p->high_watermark - 1};
     if (!partition_is_mirrored(p) && p->state.mirror.own_epoch == 0)
@@ -24,12 +24,13 @@ void compare_begin(struct partition *p)
         p->compare.step = COMPARE_EPOCHS;
 }
 
-void compare_after_cut(struct partition *p)
+void partition_compare_after_cut(struct partition *p)
 {
     p->compare.offset = MIN(p->compare.offset, log_end_offset(p->log) - 1);
 }
 
-bool compare_position(const struct partition *p, int64_t *fetch_offset, int32_t *last_fetched_epoch)
+bool partition_compare_position(const struct partition *p, int64_t *fetch_offset,
+                                int32_t *last_fetched_epoch)
 {
     int64_t offset = next_offset(p);
     /* Converted records have no epoch, so the leader cannot tell where they end. */
@@ -109,8 +110,8 @@ static int see_own(void *arg, const struct log_found *found)
     return 0;
 }
 
-enum error_code compare_records(struct partition *p, int64_t offset, struct slice records,
-                                int64_t wall_ms, struct partition_effects *fx)
+enum error_code partition_compare_records(struct partition *p, int64_t offset, struct slice records,
+                                          int64_t wall_ms, struct partition_effects *fx)
 {
     struct walk w = {.rest = records, .other_offset = -1};
     if (!walk_on(&w))
@@ -145,11 +146,11 @@ static void skip_refused(struct partition *p, const struct fetched *answer)
         p->compare.step = COMPARE_DONE;
 }
 
-bool compare_takes(struct partition *p, const struct fetched *answer, int64_t wall_ms,
-                   enum error_code *err, struct partition_effects *fx)
+bool partition_compare_takes(struct partition *p, const struct fetched *answer, int64_t wall_ms,
+                             enum error_code *err, struct partition_effects *fx)
 {
     *err = ERR_NONE;
-    if (!compare_position(p, &(int64_t){0}, &(int32_t){0})) {
+    if (!partition_compare_position(p, &(int64_t){0}, &(int32_t){0})) {
         p->compare.step = COMPARE_DONE;
         return false;
     }
@@ -166,7 +167,7 @@ bool compare_takes(struct partition *p, const struct fetched *answer, int64_t wa
     } else if (p->compare.step == COMPARE_BATCHES) {
         *err = answer->streamed && answer->from_offset != next_offset(p)
                    ? ERR_OFFSET_NOT_AVAILABLE
-                   : compare_records(p, next_offset(p), answer->records, wall_ms, fx);
+                   : partition_compare_records(p, next_offset(p), answer->records, wall_ms, fx);
     }
     return true;
 }

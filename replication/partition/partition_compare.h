@@ -27,15 +27,15 @@ struct partition_compare {
 };
 
 /* Call it when a follower's leader epoch has begun. */
-void compare_begin(struct partition *p);
-void compare_after_cut(struct partition *p);
+void partition_compare_begin(struct partition *p);
+void partition_compare_after_cut(struct partition *p);
 /* Returns false if nothing is left to compare. Otherwise it sets the position of the next fetch. */
-bool compare_position(const struct partition *p, int64_t *fetch_offset,
-                      int32_t *last_fetched_epoch);
+bool partition_compare_position(const struct partition *p, int64_t *fetch_offset,
+                                int32_t *last_fetched_epoch);
 /* Returns false if the caller has to handle the leader's answer: the comparison is over, or the
  * answer tells where to truncate. */
-bool compare_takes(struct partition *p, const struct fetched *answer, int64_t wall_ms,
-                   enum error_code *err, struct partition_effects *fx);
+bool partition_compare_takes(struct partition *p, const struct fetched *answer, int64_t wall_ms,
+                             enum error_code *err, struct partition_effects *fx);
 /* Cuts the log at its first batch from `offset` on that the leader's `records` have replaced. */
-enum error_code compare_records(struct partition *p, int64_t offset, struct slice records,
-                                int64_t wall_ms, struct partition_effects *fx) MUST_CHECK;
+enum error_code partition_compare_records(struct partition *p, int64_t offset, struct slice records,
+                                          int64_t wall_ms, struct partition_effects *fx) MUST_CHECK;

@@ -21,7 +21,7 @@ bool partition_fetch_position(const struct partition *p, int64_t *fetch_offset,
     if (partition_durable_end_offset(p) < *fetch_offset && !MUTANT(MUTANT_FETCH_BEFORE_FLUSH))
         return false;
     if (p->compare.step != COMPARE_DONE)
-        (void)compare_position(p, fetch_offset, last_fetched_epoch);
+        (void)partition_compare_position(p, fetch_offset, last_fetched_epoch);
     return true;
 }
 
@@ -130,7 +130,7 @@ static enum error_code append_fetched(struct partition *p, const struct fetched 
     if (header.base_offset < end && batch_last_offset(&header) < end)
         return ERR_NONE; /* the answer to a fetch from an earlier position */
     if (header.base_offset < end && log_start_offset(p->log) < end)
-        return compare_records(p, header.base_offset, records, now_ms, fx);
+        return partition_compare_records(p, header.base_offset, records, now_ms, fx);
     enum error_code err = ERR_NONE;
     /* The leader's log start is within a batch, and this log is empty. It begins with the whole
      * batch. */
@@ -167,7 +167,7 @@ enum error_code partition_fetched(struct partition *p, const struct fetched *ans
     if (answer->leader_epoch != p->state.leader_epoch && !MUTANT(MUTANT_ANSWER_OF_ANY_EPOCH))
         return ERR_NONE;
     enum error_code err;
-    if (p->compare.step != COMPARE_DONE && compare_takes(p, answer, now_ms, &err, fx))
+    if (p->compare.step != COMPARE_DONE && partition_compare_takes(p, answer, now_ms, &err, fx))
         return err;
     if (answer->error_code == ERR_OFFSET_OUT_OF_RANGE)
         return recover_out_of_range(p, answer, now_ms, fx);
