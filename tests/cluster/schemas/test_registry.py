@@ -14,6 +14,7 @@ import manual
 from cluster_fixtures import clusters
 from registries import Registry, at_once, avro, with_registry
 from same_metadata import assert_same_metadata
+from schema_commands import run
 
 ONE, OPTIONAL, REQUIRED = avro(a="int"), avro(a="int", b=("int", 0)), avro(a="int", b="int")
 
@@ -112,7 +113,7 @@ def test_an_avro_schema_is_recognised_in_every_spelling(r):
     assert r.register("split", trip(city)) != r.register("split", trip(), **named) == first["id"]
 
 
-def test_of_two_versions_of_an_import_the_newer_one_counts_if_it_can(r):
+def test_of_two_versions_of_an_import_the_newer_one_counts_if_it_can(nodes, r):
     def proto(subject, text, *imports):
         lines = "".join(f'import "{name}";' for name, _ in imports)
         return r.register(subject, f'syntax = "proto3"; {lines} {text}', "PROTOBUF", references=[
@@ -122,9 +123,12 @@ def test_of_two_versions_of_an_import_the_newer_one_counts_if_it_can(r):
         proto("base", "".join(f"message {name} {{}}" for name in types))
         uses = f"{types[-1]} f = 1;" if version < 3 else ""
         proto(f"user{version}", f"message U{version} {{ {uses} }}", ("base", version))
+    nodes.create_topic("both")
     for other in 2, 3:
         proto(f"both{other}", f"message M {{ U1 a = 1; U{other} b = 2; }}",
               ("user1", 1), (f"user{other}", 1))
+        run("produce", "both", "--schema", f"both{other}", "-b", nodes.bootstrap(),
+            stdin='{"a":{"f":{}}}')
 
 
 def test_a_proto_file_is_found_by_its_descriptor_and_keeps_its_type(r):

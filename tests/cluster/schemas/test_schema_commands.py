@@ -164,5 +164,8 @@ def test_an_import_gives_out_no_id_that_it_left_out(make_cluster):
     with other_registry({"/subjects": ["r"], "/subjects/r/versions": [1],
                          "/subjects/r/versions/1": ruled}) as (url, _):
         schema(target, "import", url, status=1)
+    lenient = {"compatibilityPolicy": "LENIENT"}
+    with other_registry({"/subjects": [], "/config": lenient}) as (url, _):
+        assert "compatibilityPolicy" in schema(target, "import", url, status=1)
     assert target.get("/subjects?deleted=true") == [":.c:kept"]
     assert target.register(":.c:new", '"float"') > gone and target.register("new", '"float"') > 9
