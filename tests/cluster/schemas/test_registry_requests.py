@@ -1,5 +1,5 @@
-"""All that RestService, the Java client of Confluent's registry 8.3, can send. Each route, parameter
-and field is carried out, or refused: a row has a part of the answer, or the error's code."""
+"""All that RestService, the Java client of Confluent's registry 8.3, can send. Each route,
+parameter and field is carried out, or refused: a row has a part of the answer, or the error."""
 import json
 
 import pytest
@@ -197,7 +197,8 @@ def failures(node, context, rows):
         method, path = request.split()
         status, answer = r.call(method, f"/contexts/{context}{path}", *given)
         is_code = isinstance(wanted, int) and wanted >= 400
-        if (status != 200) != is_code or not has(answer["error_code"] if is_code else answer, wanted):
+        if (status != 200) != is_code or not has(answer, {"error_code": wanted} if is_code
+                                                 else wanted):
             yield f"{request} {given}: {answer}"
 
 
