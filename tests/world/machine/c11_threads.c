@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <threads.h>
 
+#include "tests/world/machine/clock.h"
+
 struct c11_start {
     thrd_start_t run;
     void *arg;
@@ -19,6 +21,7 @@ static void *c11_run(void *arg)
 {
     struct c11_start start = *(struct c11_start *)arg;
     free(arg);
+    clock_ticks_in_driver = true; /* librdkafka sometimes watches the clock in a loop */
     return (void *)(intptr_t)start.run(start.arg);
 }
 

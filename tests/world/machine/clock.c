@@ -10,6 +10,8 @@
  * wall clock is set before 1980. */
 #define WALL_NS_MIN (INT64_C(10) * 365 * 86400 * SECOND_NS)
 
+_Thread_local bool clock_ticks_in_driver;
+
 int64_t clock_wall_ns(void)
 {
     return shared->model.now_ns + shared->model.hosts[own_host].wall_ahead_ns;
@@ -49,7 +51,7 @@ int clock_gettime(clockid_t id, struct timespec *out)
     if (own_thread == NULL)
         return REAL(clock_gettime)(id, out);
     struct model *m = &shared->model;
-    if (own_process != 0)
+    if (own_process != 0 || clock_ticks_in_driver)
         m->now_ns += m->tick_ns; /* so that a loop that only watches the clock ends */
     bool is_wall = id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE;
     *out = clock_timespec(is_wall ? clock_wall_ns()
