@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "coord/image/restore_marks.h"
+#include "proto/restore_marks.h"
 #include "proto/spread.h"
 
 #define RESOURCE_TOPIC 2

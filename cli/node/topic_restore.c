@@ -14,12 +14,12 @@
 #include "cli/node/store_options.h"
 #include "cli/node/topic_batches.h"
 #include "cli/output/table.h"
-#include "coord/image/restore_marks.h"
 #include "coord/image/topic_config.h"
 #include "coord/metadata/command.h"
 #include "proto/base/clock.h"
 #include "proto/base/json.h"
 #include "proto/client/redrive.h"
+#include "proto/restore_marks.h"
 #include "proto/text/progress.h"
 
 #define TIMEOUT_MS     30000

@@ -8,9 +8,9 @@
 #include "coord/database/database_internal.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/image_tier.h"
-#include "coord/image/restore_marks.h"
 #include "coord/image/topic_config.h"
 #include "coord/metadata/txn.h"
+#include "proto/restore_marks.h"
 
 #define EPOCH_LAST (INT16_MAX - 1) /* that a producer can have */
 

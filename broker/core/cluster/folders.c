@@ -11,9 +11,9 @@
 
 #include "coord/image/image_resources.h"
 #include "coord/image/image_tier.h"
-#include "coord/image/restore_marks.h"
 #include "proto/base/logging.h"
 #include "proto/base/time_text.h"
+#include "proto/restore_marks.h"
 
 static int refuse_node(const char *dir, int32_t owner, int32_t self)
 {

@@ -13,7 +13,7 @@ struct image;
 /* A log folder has this file while `millrace restore` fills it. */
 #define FOLDER_RESTORING "restore-unfinished"
 /* A node that was restored beside another one has this file until it has joined that. It has
- * RESTORED_FROM_MS and RESTORED_PLAN (coord/image/restore_marks.h). */
+ * RESTORED_FROM_MS and RESTORED_PLAN (proto/restore_marks.h). */
 #define FOLDER_ORIGIN      "restored-from"
 #define FOLDER_ORIGIN_SIZE 48
 

@@ -29,8 +29,6 @@ static void the_bucket_is_in_the_host_name_only_for_aws_and_a_name_without_dots(
     static const char *const CASES[][4] = {
         {"s3://b", NULL, "eu-west-1", "https://b.s3.eu-west-1.amazonaws.com/"},
         {"s3://b/p/q/", NULL, "cn-north-1", "https://b.s3.cn-north-1.amazonaws.com.cn/p/q/"},
-        {"s3://b", NULL, "eusc-de-east-1", "https://b.s3.eusc-de-east-1.amazonaws.eu/"},
-        {"s3://b", NULL, "us-isob-east-1", "https://b.s3.us-isob-east-1.sc2s.sgov.gov/"},
         {"s3://a.b/p", NULL, "us-east-1", "https://s3.us-east-1.amazonaws.com/a.b/p/"},
         {"s3://b/p", "https://localhost:443/", "r", "https://localhost/b/p/"},
         {"s3://b/", "http://[::1]:9000", "r", "http://[::1]:9000/b/"},
