@@ -1,6 +1,7 @@
 """The rules of progress and of needless harm. They are pure functions of the story."""
 import itertools
 import math
+import signal
 from collections.abc import Iterator
 
 from clients import Write
@@ -109,3 +110,10 @@ def needless_losses(story: Story, lost: list[Write]) -> Iterator[Finding]:
         yield Finding("needless-loss", f"at {story.clock(first.acked_at)}, node {first.broker} "
                       f"acknowledged offset {first.offset} of {first.topic}-{first.partition}, and "
                       f"did not fail. {len(needless)} such records are lost")
+
+
+def is_crash(status: int | None, last_words: str) -> bool:
+    """A node that gives up may abort, but it logs why. A library that aborts does not."""
+    if status == -signal.SIGABRT:
+        return " ERROR " not in last_words or "broken invariant" in last_words
+    return status != 1

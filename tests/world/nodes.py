@@ -9,6 +9,7 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import NamedTuple
 
+import judge
 import model
 import power
 from clients import NODE_SETTINGS
@@ -105,14 +106,11 @@ class Node:
             return
         self.process = None
         self.story.tell(f"node {self.id} has ended by itself, with status {status}")
-        if self._refusals() == refusals or self._has_crashed(status):
+        if self._refusals() == refusals or judge.is_crash(status, self.last_words()):
             self.story.find("crash", f"node {self.id} ended with status {status}: "
                             + self.last_words())
         time.sleep(RESTART_S)
         self._start()
-
-    def _has_crashed(self, status: int | None) -> bool:
-        return status not in (0, 1, -6) or "check failed" in self.last_words()
 
     def last_words(self) -> str:
         return " / ".join(self.log.read_text(errors="replace").splitlines()[-2:])
@@ -153,7 +151,7 @@ class Node:
         if status is None:
             self.story.find("stop", f"node {self.id} did not stop in {STOP_S_MAX} s")
             process.kill()
-        elif status != 0 and (not was_harmed or self._has_crashed(status)):
+        elif status != 0 and (not was_harmed or judge.is_crash(status, self.last_words())):
             self.story.find("stop", f"node {self.id} stopped with {status}: {self.last_words()}")
 
 

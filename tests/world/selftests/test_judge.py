@@ -1,4 +1,6 @@
 """The rules of progress and harm, on stories made by hand. The partition is on nodes 1, 2 and 3."""
+import pathlib
+import re
 from dataclasses import replace
 
 import pytest
@@ -48,3 +50,19 @@ def test_a_partition_must_take_writes_while_it_can(harms, pause_s, min_isr, is_f
 def test_a_record_with_acks_1_is_lost_only_with_its_leader(harms, is_finding):
     lost = [Write("t", 0, 1, 1, 20, 20, 0)]
     assert any(judge.needless_losses(story_of(harms), lost)) == is_finding
+
+
+CHECK_FAILED = re.search(r'LOG_ERROR\("(.*?)"', (
+    pathlib.Path(__file__).parents[3] / "proto" / "base" / "check.c").read_text())[1]
+
+
+@pytest.mark.parametrize("status, last_words, is_crash", [
+    (-6, "0 ERROR cannot write the raft log, stopping", False),
+    (1, "0 ERROR cannot start", False),
+    (-6, f"0 ERROR {CHECK_FAILED}", True),
+    (-6, "0 WARN a sync failed / free(): invalid pointer", True),
+    (-11, "0 ERROR a sync failed", True),
+    (0, "0 INFO stopped", True),
+])
+def test_a_disk_that_refuses_excuses_no_crash(status, last_words, is_crash):
+    assert judge.is_crash(status, last_words) == is_crash
