@@ -83,7 +83,7 @@ def stalls(plan: Plan, story: Story, writes: list[Write], until: float) -> Itera
 
 
 def _has_failed(harm: Harm, write: Write) -> bool:
-    return harm.kind not in (*MILD, "stop") and write.broker in harm.nodes()
+    return harm.kind not in (*MILD, "stop", "full") and write.broker in harm.nodes()
 
 
 def _is_excused(story: Story, write: Write) -> bool:

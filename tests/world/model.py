@@ -26,8 +26,8 @@ def _numbers(names: str) -> list[tuple[str, type]]:
 class Disk(ctypes.Structure):
     _fields_ = _numbers("""
         sync_ns sync_jitter_ns operation_ns bytes_per_s operations_until_ns bytes_until_ns hangs
-        failing_syncs cold_one_in capacity_bytes used_bytes notes_changes changes_bytes syncs bytes
-        refusals""")
+        failing_syncs cold_one_in capacity_bytes used_bytes notes_changes changes_bytes syncs
+        bytes""")
 
 
 class Host(ctypes.Structure):

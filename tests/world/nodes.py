@@ -94,19 +94,20 @@ class Node:
             self.programs.variables)
         process.pause(self.is_paused)
         self.programs.on_start(self.id, process.pid)
-        in_thread(self.story, functools.partial(self._watch, process, self._refusals()))
+        in_thread(self.story, functools.partial(self._watch, process, time.monotonic()))
 
-    def _refusals(self) -> int:
-        return sum(disk.refusals for disk in self.host.disks)
+    def _has_had(self, kinds: tuple[str, ...], since: float) -> bool:
+        return any(harm.node == self.id and harm.kind in kinds
+                   and harm.overlaps(since, time.monotonic()) for harm in self.story.harms)
 
-    def _watch(self, process: Process, refusals: int) -> None:
-        """A node may give up, but not crash, after its disk has refused something."""
+    def _watch(self, process: Process, began_at: float) -> None:
+        """A node may give up, but not crash, if its syncs fail. With a full disk it goes on."""
         status = process.wait()
         if self.process is not process or self.is_stopping:
             return
         self.process = None
         self.story.tell(f"node {self.id} has ended by itself, with status {status}")
-        if self._refusals() == refusals or judge.is_crash(status, self.last_words()):
+        if not self._has_had(("eio",), began_at) or judge.is_crash(status, self.last_words()):
             self.story.find("crash", f"node {self.id} ended with status {status}: "
                             + self.last_words())
         time.sleep(RESTART_S)
@@ -138,16 +139,14 @@ class Node:
         self.holds += 1
         if not (process := self.process):
             return
-        self.is_stopping, began_at, refusals = True, time.monotonic(), self._refusals()
+        self.is_stopping, began_at = True, time.monotonic()
         process.terminate()
         status = process.wait(STOP_S_MAX)
         self.is_stopping = False
         if self.process is not process:
             return
         self.process = None
-        was_harmed = self._refusals() != refusals or any(
-            harm.node == self.id and harm.kind in (*DISKS, "pause")
-            and harm.overlaps(began_at, time.monotonic()) for harm in self.story.harms)
+        was_harmed = self._has_had((*DISKS, "pause"), began_at)
         if status is None:
             self.story.find("stop", f"node {self.id} did not stop in {STOP_S_MAX} s")
             process.kill()

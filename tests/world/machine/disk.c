@@ -64,10 +64,8 @@ int disk_grow(struct file *file, int64_t size)
     int64_t more = roundup(size, PAGE_BYTES) - file->allocated_bytes;
     if (more <= 0)
         return 0;
-    if (own_process != 0 && disk->used_bytes + more > disk->capacity_bytes) {
-        disk->refusals++;
+    if (own_process != 0 && disk->used_bytes + more > disk->capacity_bytes)
         return -ENOSPC;
-    }
     disk->used_bytes += more;
     file->allocated_bytes += more;
     return 0;
@@ -117,7 +115,6 @@ int disk_sync(struct file *file, bool is_folder)
     int64_t covered = disk->changes_bytes;
     bool fails = !is_folder && file->dirty_pages > 0 && disk->failing_syncs > 0;
     disk->failing_syncs -= fails;
-    disk->refusals += fails;
     disk->syncs++;
     turn_wake_all(0, SYNC_OF(file->host));
     turn_wait(NULL, disk_write_back(file));

@@ -26,7 +26,7 @@ struct disk {
     int64_t cold_one_in;                         /* one look of so many finds a file uncached */
     int64_t capacity_bytes, used_bytes;
     int64_t notes_changes, changes_bytes; /* see changes.h */
-    int64_t syncs, bytes, refusals;       /* counts; refusals are ENOSPC and EIO */
+    int64_t syncs, bytes;                 /* counts */
 };
 
 struct host {
