@@ -134,6 +134,8 @@ class Runner:
 def numbers(text: str) -> list[int]:
     """Reads "3,7-9"."""
     ranges = [part.split("-") for part in text.split(",") if part]
+    if any(len(ends) > 2 or int(ends[0]) > int(ends[-1]) for ends in ranges):
+        raise ValueError(text)
     return [number for ends in ranges for number in range(int(ends[0]), int(ends[-1]) + 1)]
 
 
@@ -158,6 +160,13 @@ def parse(words: Iterable[str]) -> argparse.Namespace:
     options = parser.parse_args(list(words))
     if [options.seeds, options.fresh, options.hours].count(None) != 2:
         parser.error("give seeds, --fresh or --hours")
+    if not options.seeds and (options.fresh or options.hours or 0) <= 0:
+        parser.error("that is no seed to run")
+    for seed in options.seeds or []:
+        if missing := set(options.only or []) - set(draw(seed).numbers()):
+            parser.error(f"seed {seed} has no step {min(missing)}")
+    if not all("=" in each for each in options.variable):
+        parser.error("--variable takes NAME=VALUE")
     if not os.access(options.binary, os.X_OK):
         parser.error(f"{options.binary} is no program; build it, or name one with --binary")
     options.jobs = options.jobs or (1 if options.seeds else len(os.sched_getaffinity(0)))

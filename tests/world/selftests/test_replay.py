@@ -4,9 +4,11 @@ import pathlib
 import re
 import shutil
 import subprocess
+import sys
 
 import pytest
 
+import runner
 from plan import draw
 
 ROOT = pathlib.Path(__file__).parents[3]
@@ -37,3 +39,13 @@ def test_a_seed_takes_the_same_course_under_gdb(tmp_path):
                   "--gdb-options=-batch -ex 'tbreak produce_begin' -ex continue -ex 'bt 1'")
     assert re.search(r"#0 .*produce_begin", stopped), stopped
     assert trace(stopped) == trace(run(*words))
+
+
+@pytest.mark.parametrize("words, said", [
+    ("5-3", "5-3"), ("1,5-3", "5-3"), ("1-2-3", "1-2-3"), (",", "no seed"),
+    ("--fresh 0", "no seed"), ("--hours 0", "no seed"), ("1 --only 1,99", "no step 99"),
+    ("1 --variable x", "NAME=VALUE")])
+def test_what_would_run_something_else_is_refused(words, said, capsys):
+    with pytest.raises(SystemExit):
+        runner.parse([*words.split(), "--binary", sys.executable])
+    assert said in capsys.readouterr().err.splitlines()[-1]
