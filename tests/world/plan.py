@@ -161,7 +161,8 @@ class Drawing:
 
     def act(self) -> Act:
         weights: dict[Callable[[], list[Step]], int] = {
-            self.lone: 6, self.storm: 6, self.blackout: 2, self.work: 5, self.backlog: 1 * ("thin" in self.harms),
+            self.lone: 6, self.storm: 6, self.blackout: 2, self.work: 5,
+            self.backlog: 1 * ("thin" in self.harms),
             self.relapse: 1, self.meanwhile: 2, self.everywhere: 1,
             self.damage: 2 * ("rot" in self.harms)}
         kind = self.rng.choices(list(weights), list(weights.values()))[0]
