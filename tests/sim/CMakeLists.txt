@@ -134,10 +134,9 @@ set_tests_properties(sim_files PROPERTIES LABELS sim TIMEOUT 600)
 add_test(NAME sim_health_seeds COMMAND sim_health --seeds 1 60)
 set_tests_properties(sim_health_seeds PROPERTIES LABELS sim TIMEOUT 300)
 
-# In these seeds the followers use the real fetcher, and in three of four the leaders stream.
-add_test(NAME sim_sessions COMMAND sim --seeds 4000 120)
+# In the upper half of each thousand seeds, repeated answers of a stream come late.
 add_test(NAME sim_sessions_late COMMAND sim --seeds 4500 20)
-set_tests_properties(sim_sessions sim_sessions_late PROPERTIES LABELS sim TIMEOUT 300)
+set_tests_properties(sim_sessions_late PROPERTIES LABELS sim TIMEOUT 300)
 
 # These seeds also change users, ACLs and tokens.
 add_test(NAME sim_quorum_access COMMAND sim_quorum --seeds 3000 20)
@@ -212,20 +211,20 @@ function(finds_mutants program)
     list(GET both 1 seed)
     set(first 1)
     if(program STREQUAL sim AND mutant GREATER_EQUAL 200)
-      set(first 4500) # only such seeds stream
+      set(first 4500) # some need repeated answers that come late
     endif()
     add_test(NAME sim_finds_mutant_${mutant}
              COMMAND ${program} --mutant ${mutant} --try ${seed} --seeds ${first} 1000)
     set_tests_properties(sim_finds_mutant_${mutant} PROPERTIES LABELS sim TIMEOUT 300)
   endforeach()
 endfunction()
-finds_mutants(sim 1-4 2-11 3-48 4-221 5-44 6-73 7-1 8-364 10-1 11-1 13-1 15-45 16-1 17-1017 27-3
-              29-6 31-140 32-49 33-4 35-51 36-11 37-7 38-86 42-5 48-70 49-138 51-23 53-29 54-130
-              55-210 75-7 90-1 91-75 92-1 93-21 94-114 95-26 96-3 98-1 190-3 191-3 192-7
-              200-4001 201-4001 202-4013 203-4502 204-4500 205-4502)
+finds_mutants(sim 1-4 2-5 3-321 4-221 5-46 6-73 7-8 8-364 10-1 11-1 13-1 15-45 16-1 17-1017 27-3
+              29-6 31-11 32-1 33-7 35-41 36-41 37-7 38-86 42-7 48-70 49-5 51-5 53-65 54-29 55-58
+              75-7 90-1 91-1 92-1 93-14 94-51 95-18 96-3 98-1 190-4 191-3 192-48 200-4001 201-4001
+              202-4013 203-4502 204-4500 205-4502)
 finds_mutants(sim_flush 210-1 211-10 212-2 213-115)
-finds_mutants(sim_files 41-53 43-53 50-61 56-131 97-133)
-finds_mutants(sim_txn 12-2 19-532 39-1 44-1 60-116 61-8 70-74)
+finds_mutants(sim_files 41-53 43-53 50-61 56-151 97-133)
+finds_mutants(sim_txn 12-2 19-532 39-1 44-1 60-6 61-8 70-74)
 finds_mutants(sim_compaction 80-1 81-45 82-128 83-2474 84-158)
 finds_mutants(sim_tier 140-1 141-1 142-1 143-1 144-32 145-67 146-28 147-1 148-1 149-9
               170-3 171-117)

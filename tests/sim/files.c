@@ -299,6 +299,7 @@ static void plan_case(struct plan *plan, uint64_t seed)
                           .every_ms = {[FAULT_ELECT] = 250, [FAULT_DELETE] = 500},
                           .txns = true,
                           .txn_timeout_ms = 600};
+    plan_draw_fetching(plan, seed);
     memset(&run, 0, sizeof(run));
     run.kind = number % KINDS_MAX;
     run.damage = (enum damage)(number / KINDS_MAX % DAMAGES);

@@ -177,6 +177,7 @@ static struct plan draw(struct world *w, uint64_t seed)
                              .session_ms = 1500,
                              .lag_ms = 30000,
                              .flush_ms = 4,
+                             .fetching = plan.fetching,
                              .one_harm = true};
     plan.step = step;
     plan.measure = measure;

@@ -27,8 +27,6 @@ static bool run(uint64_t seed, int64_t counters[COUNTERS_MAX], char failure[FAIL
     struct sim *s = mem_zalloc(sizeof(*s));
     struct plan plan;
     plan_draw(&plan, seed, SIM_TXN);
-    plan.sessions = seed / 1000 % 10 == 4;
-    plan.late_repeats = seed % 1000 >= 500;
     bool good = sim_run(s, seed, &plan);
     const int64_t *seen = (const int64_t *)&s->seen;
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)

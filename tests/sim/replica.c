@@ -438,7 +438,7 @@ void replica_step(struct sim *s, struct replica *r)
     if (!node->up || r->offline)
         return;
     harm_step(s, r);
-    if (!s->plan.sessions)
+    if (s->plan.fetching == FETCH_SINGLY)
         fetch_send(s, r);
     if (s->now_ms % 50 == r->node)
         tick(s, r);

@@ -59,7 +59,7 @@ static struct peer *peer_get(struct sim *s, int n, int other)
     if (*p == NULL) {
         *p = mem_zalloc(sizeof(**p));
         (*p)->fetcher = fetcher_new(BACKOFF_MS, INT32_MAX);
-        if (s->seed % 4 != 0)
+        if (s->plan.fetching == FETCH_STREAMS)
             fetcher_stream((*p)->fetcher);
     }
     return *p;
@@ -320,7 +320,7 @@ static void request_take(struct sim *s, int n, struct message *m)
 
 void sessions_step(struct sim *s, int n)
 {
-    for (int other = 0; s->plan.sessions && other < s->plan.nodes; other++) {
+    for (int other = 0; s->plan.fetching != FETCH_SINGLY && other < s->plan.nodes; other++) {
         if (other != n)
             peer_step(s, n, other);
         if (other != n && peer_get(s, n, other)->session.end_ms != 0)

@@ -1,4 +1,4 @@
-/* Followers that fetch through replication/partition/fetcher.c, if the plan has `sessions`. */
+/* Followers that fetch through replication/partition/fetcher.c, as in most seeds. */
 #pragma once
 
 #include "tests/sim/sim.h"

@@ -74,6 +74,12 @@ struct message;
 struct sim;
 
 /* The parameters of a seed; see plan.c. */
+enum fetching {
+    FETCH_STREAMS,  /* the real fetcher and sender, as in every cluster of today (sessions.h) */
+    FETCH_SESSIONS, /* the real fetcher, as below LEVEL_STREAMS */
+    FETCH_SINGLY,   /* one request for each partition, as from an old follower (fetch.c) */
+};
+
 struct plan {
     int nodes;
     int partitions;
@@ -87,8 +93,8 @@ struct plan {
     /* The mean time between two faults; 0: never. For FAULT_HARM it is no time: one in this many
      * crashes or stops damages the disk. */
     int every_ms[FAULT_KINDS];
-    bool sessions;     /* followers use the real fetcher; see sessions.h */
-    bool late_repeats; /* their repeated answers come long after the first */
+    enum fetching fetching;
+    bool late_repeats; /* a session's repeated answers come long after the first */
     bool txns;
     bool batches_overlap;
     int32_t txn_timeout_ms;
@@ -390,6 +396,7 @@ void trace(const struct sim *s, const char *fmt, ...) PRINTF(2, 3);
 
 /* plan.c */
 void plan_draw(struct plan *plan, uint64_t seed, bool txns);
+void plan_draw_fetching(struct plan *p, uint64_t seed);
 void plan_print(const struct plan *plan);
 
 /* net.c */
