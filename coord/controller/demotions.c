@@ -200,8 +200,11 @@ static bool demotion_next(struct watched *w, const struct image_demotion *now,
         return true;
     if (covers(next, now))
         w->sick_ms = now_ms;
-    if (now_ms - w->sick_ms < DEMOTION_WAIT_MS)
-        return false;
+    if (now_ms - w->sick_ms < DEMOTION_WAIT_MS) {
+        *next = *now; /* but a leader that answers again shall hand over */
+        next->fails_over = v->fails_over;
+        return next->fails_over != now->fails_over;
+    }
     if (next->kind != DEMOTION_NONE || now_ms - w->sick_ms >= wait_ms(now->count))
         return true;
     *next = (struct image_demotion){.kind = now->kind == DEMOTION_STUCK ? DEMOTION_SLOW : now->kind,
@@ -224,7 +227,7 @@ static bool verdict_follow(struct watched *w, const struct image_broker *b,
         command_encode_demote_broker(controller_effects_add(fx), &c);
     }
     bool ends = changes && c.demotion.kind == DEMOTION_NONE;
-    if (changes && v->kind != DEMOTION_NONE) {
+    if (changes && v->kind != DEMOTION_NONE && slice_equals_text(c.demotion.cause, v->cause)) {
         w->sick_ms = now_ms;
         LOG_WARN("demoting a broker", "node_id=%d kind=%s cause=\"%s\" returns_after_ms=%lld",
                  b->node_id, demotion_name(v->kind), v->cause,

@@ -44,7 +44,8 @@ bool best_log_awaits(const struct image *img, const struct image_partition *p, i
 {
     const struct image_broker *b = image_find_broker(img, node_id);
     bool runs = b != NULL && (b->starting || image_broker_active(img, node_id));
-    return runs && counted(img, p, node_id) == NULL;
+    bool gives_way = runs && b->demotion.fails_over && partition_is_sure_of(p, node_id);
+    return runs && !gives_way && counted(img, p, node_id) == NULL;
 }
 
 /* Of two logs with the same end, the one that begins earlier has lost nothing. */

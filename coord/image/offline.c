@@ -66,6 +66,8 @@ static void replica_print(const struct image *img, const struct image_partition 
         buffer_printf(out, "%s", b->starting ? "starting" : "reading its log");
     else if (!image_broker_active(img, node_id))
         buffer_printf(out, "%s", member_state(img, p, node_id));
+    else if (r == NULL)
+        buffer_printf(out, "demoted");
     else if (r->condition == LOG_UNREADABLE)
         buffer_printf(out, "it cannot read its log");
     else

@@ -302,9 +302,35 @@ static int32_t leader_choose(struct election *e)
     return eligible >= 0 && rank(e, eligible) < rank(e, best) ? eligible : best;
 }
 
+/* Whether only a crash keeps a better eligible replica from replacing this one. */
+static bool gives_way_to_logs(const struct election *e, int32_t node_id)
+{
+    if (!fails_over(e, node_id))
+        return false;
+    FOR_EACH (id, e->elr.items, e->elr.count)
+        if (image_broker_active(e->img, *id) && !election_has(&e->offline, *id) &&
+            rank(e, *id) < rank(e, node_id))
+            return true;
+    return false;
+}
+
+/* The logs are compared as if the leader were down. Returns false if all have reported, and that is
+ * not enough. The leader is then still better than none. */
+static bool elect_by_other_logs(struct election *e)
+{
+    e->unclean_allowed = false;
+    elect_by_logs(e);
+    FOR_EACH (id, e->p->replicas, e->p->replicas_count)
+        if (best_log_awaits(e->img, e->p, *id))
+            return true;
+    return e->leader >= 0;
+}
+
 void election_run(struct election *e)
 {
     int32_t chosen = leader_choose(e);
+    if (gives_way_to_logs(e, chosen) && elect_by_other_logs(e))
+        return;
     if (chosen < 0 && !by_order_awaits_leader(e))
         chosen = election_first_able(e, e->elr.items, e->elr.count);
     if (chosen < 0 && leaving_leader(e)) {

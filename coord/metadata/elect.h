@@ -15,6 +15,7 @@
  *
  * A demoted leader gives way to a better member of the ISR (../image/demotion.h). If followers get
  * nothing from it, its ISR cannot grow again. So it also gives way to a better eligible replica.
+ * If that one has crashed, the logs are compared first.
  *
  * Below LEVEL_LOGS_COMPARED there are no marks and no reports: see elect_by_order.h.
  */

@@ -127,8 +127,9 @@ static void a_recovered_broker_that_fails_again_is_demoted_as_before(void **stat
         assert_true(broker(w, 2)->demotion.fails_over);
         assert_true(slice_equals_text(broker(w, 2)->demotion.cause, "broker 1 cannot reach it"));
         w->of[1].cut_ms[2] = 0;
-        assert_string_equal(after(w, DEMOTION_WAIT_MS), *then);
+        assert_string_equal(after(w, STEP_MS), ",unreached,");
         assert_false(broker(w, 2)->demotion.fails_over);
+        assert_string_equal(after(w, DEMOTION_WAIT_MS - STEP_MS), *then);
     }
 }
 

@@ -1,5 +1,6 @@
 /* Elections after crashes, from LEVEL_LOGS_COMPARED on. The topic "t" is on brokers 1, 2 and 3. */
 #include "coord/image/best_log.h"
+#include "coord/image/demotion.h"
 #include "coord/image/offline.h"
 #include "tests/unit/coord/metadata/metadata_kit.h"
 
@@ -372,6 +373,56 @@ static void no_copy_is_removed_while_the_partition_has_no_leader(void **state)
     kit_deinit(&k);
 }
 
+/* Broker 1 is unreached, and leads alone because the others have crashed. */
+static void unreached_one_is_left(struct kit *k, bool together)
+{
+    kit_init(k);
+    kit_level(k, LEVEL_NOW);
+    kit_brokers(k, 3);
+    assert_int_equal(kit_topic_on(k, "t", "2", IDS(1, 2, 3), 3), ERR_NONE);
+    struct demote_broker c = {kit_broker(1), {.kind = DEMOTION_UNREACHED, .fails_over = true}};
+    assert_int_equal(KIT_RUN(k, demote_broker, &c), ERR_NONE);
+    struct broker_change dead[] = {{2, epoch_of(k, 2)}, {3, epoch_of(k, 3)}};
+    assert_int_equal(KIT_RUN(k, fence_brokers, &(struct fence_brokers){dead, 1 + together}),
+                     ERR_NONE);
+    assert_int_equal(KIT_FENCE(k, 3), ERR_NONE);
+    for (int32_t id = 2; id <= 3; id++) {
+        assert_int_equal(partition(k)->leader, 1);
+        starts(k, id);
+    }
+    assert_int_equal(KIT_UNFENCE(k, 2), ERR_NONE);
+    assert_int_equal(KIT_UNFENCE(k, 3), ERR_NONE);
+    assert_int_equal(partition(k)->leader, -1);
+}
+
+static void an_unreached_leader_counts_as_down(void **state)
+{
+    (void)state;
+    for (int together = 0; together < 2; together++) {
+        struct kit k;
+        unreached_one_is_left(&k, together);
+        reports(&k, "2 whole 0-1000 0@0");
+        if (together)
+            expect_reason(&k, "the replicas in sync were on broker 1 (demoted), 2 (up to offset "
+                              "1000), 3 (reading its log): it waits for broker 3");
+        reports(&k, "3 whole 0-3000 0@0");
+        assert_int_equal(partition(&k)->leader, 3);
+        assert_int_equal(k.changes.unclean_elections, 0);
+        kit_deinit(&k);
+    }
+}
+
+static void it_leads_again_if_the_other_logs_are_not_enough(void **state)
+{
+    (void)state;
+    struct kit k;
+    unreached_one_is_left(&k, true);
+    reports(&k, "2 unsynced 0-1000 0@0");
+    reports(&k, "3 unsynced 0-3000 0@0");
+    assert_int_equal(partition(&k)->leader, 1);
+    kit_deinit(&k);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -390,6 +441,8 @@ int main(void)
         cmocka_unit_test(an_unclean_election_takes_the_most_complete_log),
         cmocka_unit_test(a_clean_stop_needs_no_report),
         cmocka_unit_test(a_crash_is_remembered_until_a_leader_takes_the_replica_back),
+        cmocka_unit_test(an_unreached_leader_counts_as_down),
+        cmocka_unit_test(it_leads_again_if_the_other_logs_are_not_enough),
         cmocka_unit_test(an_outdated_report_does_not_count),
         cmocka_unit_test(a_move_does_not_end_on_replicas_that_may_have_lost_records),
     };
