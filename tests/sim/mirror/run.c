@@ -100,7 +100,9 @@ static void failback(struct world *w)
     if (end.end_offset < 0)
         return;
     struct partition_tier head = head_of(topic_of(w->passive)->partitions);
-    w->stored_end = head.start_offset < head.end_offset; /* the metadata refuses that */
+    /* The metadata lets a topic with records in its store follow only if it was sealed. */
+    w->stored_end = head.start_offset < head.end_offset &&
+                    topic_mirror_state(topic_of(w->passive)) != MIRROR_SEALED;
     if (w->stored_end)
         return;
     mirror_create(w, w->passive, w->active);
@@ -178,7 +180,8 @@ static void operate(struct world *w)
     } else if (!follows || w->healing || !all_follow(w->passive) ||
                draw(w, w->change_ms) >= STEP_MS) {
         return;
-    } else if ((draw(w, 4) == 0) != w->tiers) { /* a store allows no failback */
+    } else if (w->tiers ? w->now_ms < FAULTS_UNTIL_MS - 2000 : draw(w, 4) == 0) {
+        /* A store allows no failback, so such a seed fails over only near its end. */
         mirror_create(w, w->active, w->passive);
         state_change(w->active, MIRROR_SEALED, NULL);
     } else {
