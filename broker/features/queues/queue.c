@@ -1,7 +1,7 @@
 /* The life of a queue: its claim, its updates, its timer, and those who wait for it. */
-#include "broker/features/queues/folder_work.h"
 #include "broker/features/queues/queue_internal.h"
-#include "broker/features/queues/state/queue_states.h"
+#include "broker/features/queues/queue_states.h"
+#include "broker/features/queues/state/folder_work.h"
 #include "proto/base/clock.h"
 
 #define PAYER          "share group "

@@ -3,8 +3,8 @@
 
 #include "broker/core/config/topic_settings.h"
 #include "broker/features/queues/queue_internal.h"
+#include "broker/features/queues/queue_states.h"
 #include "broker/features/queues/sessions.h"
-#include "broker/features/queues/state/queue_states.h"
 #include "broker/features/queues/succession.h"
 #include "coord/image/image_mirrors.h"
 #include "coord/image/level.h"

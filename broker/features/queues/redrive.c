@@ -1,8 +1,8 @@
 /* Makes finished records available again. A BACKGROUND thread first looks for them in the log,
  * because compaction leaves no other sign of what it has removed. */
 #include "broker/features/queues/dead_letters/letters_batch.h"
-#include "broker/features/queues/folder_work.h"
 #include "broker/features/queues/queue_internal.h"
+#include "broker/features/queues/state/folder_work.h"
 #include "proto/base/clock.h"
 
 /* A shorter turn would end while a step waits for a leader. A longer one would keep the next

@@ -1,5 +1,6 @@
 /* StoreShares: another node sends the state of its share-partitions, or their dead letters. */
 #include "broker/core/requests/request.h"
+#include "broker/features/queues/queue_states.h"
 #include "broker/features/queues/queues.h"
 #include "broker/features/queues/state/state_host.h"
 #include "broker/node.h"

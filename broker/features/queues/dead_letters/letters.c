@@ -5,7 +5,7 @@
 
 #include "broker/features/queues/dead_letters/letters_batch.h"
 #include "broker/features/queues/dead_letters/letters_target.h"
-#include "broker/features/queues/folder_work.h"
+#include "broker/features/queues/state/folder_work.h"
 #include "proto/base/backoff.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"

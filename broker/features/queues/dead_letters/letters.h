@@ -6,6 +6,7 @@
  */
 #pragma once
 
+#include "broker/features/queues/state/state_reason.h"
 #include "broker/features/queues/state/state_routes.h"
 #include "replication/queues/state_record.h"
 

@@ -1,7 +1,8 @@
 /* Where the dead letters of a share-partition go, by the metadata. Pure. */
 #pragma once
 
-#include "broker/features/queues/state/queue_states.h"
+#include "broker/features/queues/state/state_reason.h"
+#include "broker/subsystem.h"
 #include "replication/queues/state_record.h"
 
 enum letters_way {

@@ -1,7 +1,7 @@
 /* See state_host.h. */
 #include "broker/features/queues/state/state_host.h"
 
-#include "broker/features/queues/folder_work.h"
+#include "broker/features/queues/state/folder_work.h"
 #include "broker/features/queues/state/state_topic.h"
 #include "coord/image/image_deleted.h"
 #include "coord/image/image_shares.h"

@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "broker/features/queues/state/queue_states.h"
+#include "broker/subsystem.h"
 #include "proto/messages.h"
 
 struct state_host;

@@ -3,7 +3,7 @@
  * under way at a time, which carries the news of all its claims. So the busier the queues are, the
  * more updates share a sync.
  */
-#include "broker/features/queues/state/queue_states.h"
+#include "broker/features/queues/queue_states.h"
 
 #include <stdio.h>
 

@@ -15,6 +15,7 @@
  */
 #pragma once
 
+#include "broker/features/queues/state/state_reason.h"
 #include "broker/subsystem.h"
 
 struct queue_states;
@@ -66,11 +67,4 @@ void claim_update(struct claim *c, int64_t number, const struct share_update *up
 /* Updates that are not stored yet may be lost. */
 void claim_close(struct claim *c);
 
-#define CLAIM_REASON_SIZE 400
-
-struct claim_figures {
-    /* What updates or dead letters wait for, as a sentence; "": nothing has failed. */
-    char state_waits[CLAIM_REASON_SIZE];
-    char letters_wait[CLAIM_REASON_SIZE];
-};
 void claim_figures(struct claim *c, struct claim_figures *out);
