@@ -101,13 +101,13 @@ add_dependencies(sim_tier generated)
 
 add_executable(sim_mirror cli.c journal.c disk.c mirror/run.c mirror/cluster.c mirror/fetch.c
                mirror/check.c mirror/tier.c ${CMAKE_SOURCE_DIR}/broker/core/cluster/mirroring.c
-               ${CMAKE_SOURCE_DIR}/broker/features/mirror/bounds.c)
+               ${CMAKE_SOURCE_DIR}/broker/features/mirror/task/bounds.c)
 target_compile_definitions(sim_mirror PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_mirror PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_mirror generated)
 
 add_executable(sim_sites cli.c journal.c sites/run.c
-               ${CMAKE_SOURCE_DIR}/broker/features/mirror/promotion/pair.c)
+               ${CMAKE_SOURCE_DIR}/broker/features/mirror/task/pair.c)
 target_compile_definitions(sim_sites PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_sites PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_sites generated)

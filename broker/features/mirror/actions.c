@@ -3,15 +3,15 @@
 
 #include <ctype.h>
 
-#include "broker/features/mirror/changes.h"
-#include "broker/features/mirror/differences.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/ledger.h"
-#include "broker/features/mirror/progress.h"
+#include "broker/features/mirror/promotion/differences.h"
 #include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/promotion/sites.h"
 #include "broker/features/mirror/promotion/way_back.h"
 #include "broker/features/mirror/schemas/follow.h"
+#include "broker/features/mirror/task/changes.h"
+#include "broker/features/mirror/task/progress.h"
 #include "coord/compare/compare.h"
 #include "coord/image/image_tier.h"
 #include "coord/image/level.h"

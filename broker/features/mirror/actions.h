@@ -1,7 +1,7 @@
 /* The answers to AlterMirror and DescribeMirrors. They run in a task of their own. */
 #pragma once
 
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 
 void actions_run(struct mirror_task *task, const struct alter_mirror_request *in,
                  struct arena *arena, struct alter_mirror_response *out);

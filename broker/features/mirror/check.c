@@ -1,10 +1,10 @@
 /* Looks at a source without changing anything. */
 #include "broker/features/mirror/actions.h"
-#include "broker/features/mirror/differences.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/offsets.h"
-#include "broker/features/mirror/requests.h"
+#include "broker/features/mirror/promotion/differences.h"
 #include "broker/features/mirror/schemas/follow.h"
+#include "broker/features/mirror/task/requests.h"
 #include "proto/records_old.h"
 
 static bool allows(const struct metadata_topic_result *topic, enum acl_operation operation)

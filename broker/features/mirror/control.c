@@ -5,7 +5,7 @@
 
 #include "broker/core/requests/scans.h"
 #include "broker/features/mirror/actions.h"
-#include "broker/features/mirror/promotion/pair.h"
+#include "broker/features/mirror/task/pair.h"
 #include "broker/features/mirror/worker.h"
 #include "replication/mirroring.h"
 #include "replication/reads.h"

@@ -9,7 +9,7 @@
 #pragma once
 
 #include "broker/core/requests/request.h"
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 #include "broker/observe/events/from_log.h"
 
 /* Returns true if a new member has to ask again, because its group may still be at a source. The

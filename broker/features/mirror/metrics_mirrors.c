@@ -1,6 +1,6 @@
 /* Mirrors: the lag of the partitions that this node leads, and the state of its other work. */
 #include "broker/features/mirror/control.h"
-#include "broker/features/mirror/promotion/pair.h"
+#include "broker/features/mirror/task/pair.h"
 #include "broker/observe/metrics/exposition.h"
 
 enum family { LAG, LAG_SECONDS, TOPICS, OFFSETS_AGE, PROBLEMS, FORGOTTEN, FAMILIES_COUNT };

@@ -1,9 +1,9 @@
 /* DescribeMirrors: the states from the metadata, the lag from the leaders, and what holds it up. */
 #include "broker/features/mirror/actions.h"
-#include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/failover_points.h"
-#include "broker/features/mirror/promotion/pair.h"
 #include "broker/features/mirror/promotion/way_back.h"
+#include "broker/features/mirror/task/pair.h"
+#include "broker/features/mirror/task/progress.h"
 #include "coord/compare/compare.h"
 
 static void lost_tell(struct mirror_task *task, const struct image_topic *topic)

@@ -7,10 +7,10 @@
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/offsets.h"
 #include "broker/features/mirror/promotion/failover_points.h"
-#include "broker/features/mirror/promotion/pair.h"
 #include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/promotion/sites.h"
 #include "broker/features/mirror/schemas/follow.h"
+#include "broker/features/mirror/task/pair.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "broker/features/mirror/metadata/gate.h"
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 
 struct worker {
     struct mirror_workers *workers;

@@ -4,7 +4,7 @@
 #include "broker/core/cluster/wiring.h"
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/request.h"
-#include "broker/features/mirror/metadata/choice.h"
+#include "broker/features/mirror/task/choice.h"
 #include "broker/features/offsets_topic/topic.h"
 #include "broker/features/registry/sites.h"
 #include "broker/handlers/topics/topic_create.h"

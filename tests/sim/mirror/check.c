@@ -1,7 +1,7 @@
 /* The clients, and the comparison of logs. */
 #include <stdio.h>
 
-#include "broker/features/mirror/bounds.h"
+#include "broker/features/mirror/task/bounds.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_txn.h"
 #include "replication/partition/partition_tier.h"

@@ -1,7 +1,7 @@
 /* The plan, faults, the changes of sides, and the main loop. */
 #include <stdio.h>
 
-#include "broker/features/mirror/bounds.h"
+#include "broker/features/mirror/task/bounds.h"
 #include "coord/image/image_tier.h"
 #include "replication/partition/tier_compaction.h"
 #include "tests/sim/mirror/world.h"

@@ -1,7 +1,7 @@
 /* Two sites, their operator, and what must hold between them: see README.md. */
 #include <stdio.h>
 
-#include "broker/features/mirror/promotion/pair.h"
+#include "broker/features/mirror/task/pair.h"
 #include "coord/image/level.h"
 #include "coord/metadata/metadata.h"
 #include "proto/base/rng.h"

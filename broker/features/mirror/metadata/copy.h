@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 
 /* --- topics.c --- */
 

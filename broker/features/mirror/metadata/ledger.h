@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 
 enum ledger_kind {
     LEDGER_ACL = 'a',      /* "begun" until the ACL is there, then "made" */

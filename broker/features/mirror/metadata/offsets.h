@@ -2,7 +2,7 @@
 #pragma once
 
 #include "broker/features/mirror/metadata/gate.h"
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 
 /* Copies the groups that this node coordinates, and sets `open` for those waiting ones that may
  * join now. Returns false if the copy is not whole. */

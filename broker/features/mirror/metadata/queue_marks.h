@@ -6,7 +6,7 @@
  */
 #pragma once
 
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 #include "coord/image/image_shares.h"
 
 struct queue_mark {

@@ -5,14 +5,14 @@
 
 #include "broker/core/config/share_settings.h"
 #include "broker/core/coordinators/groups_share.h"
-#include "broker/features/mirror/bounds.h"
-#include "broker/features/mirror/metadata/choice.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/ledger.h"
 #include "broker/features/mirror/metadata/offsets.h"
 #include "broker/features/mirror/metadata/queue_marks.h"
-#include "broker/features/mirror/progress.h"
-#include "broker/features/mirror/promotion/pair.h"
+#include "broker/features/mirror/task/bounds.h"
+#include "broker/features/mirror/task/choice.h"
+#include "broker/features/mirror/task/pair.h"
+#include "broker/features/mirror/task/progress.h"
 #include "broker/features/queues/state/state_topic.h"
 #include "coord/image/image_shares.h"
 

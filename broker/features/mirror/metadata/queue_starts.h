@@ -9,7 +9,7 @@
 #pragma once
 
 #include "broker/features/mirror/metadata/gate.h"
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 
 struct source_queue {
     struct slice id;

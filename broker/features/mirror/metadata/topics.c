@@ -1,7 +1,7 @@
 /* Finds the source's topics, and creates them here with the same ids. */
-#include "broker/features/mirror/metadata/choice.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/ledger.h"
+#include "broker/features/mirror/task/choice.h"
 #include "coord/image/image_deleted.h"
 #include "coord/metadata/metadata.h"
 #include "proto/base/rng.h"

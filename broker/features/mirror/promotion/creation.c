@@ -1,7 +1,7 @@
 /* Creates a mirror: on request, or for a site that begins to follow. */
-#include "broker/features/mirror/changes.h"
 #include "broker/features/mirror/metadata/ledger.h"
 #include "broker/features/mirror/promotion/sites.h"
+#include "broker/features/mirror/task/changes.h"
 
 bool mirror_create(struct mirror_task *task, struct image_resource *mirror, struct slice cluster_id)
 {

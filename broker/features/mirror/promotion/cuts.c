@@ -2,7 +2,7 @@
 #include "broker/features/mirror/promotion/cuts.h"
 
 #include "broker/features/mirror/metadata/copy.h"
-#include "broker/features/mirror/promotion/pair.h"
+#include "broker/features/mirror/task/pair.h"
 #include "coord/image/image_tier.h"
 #include "coord/image/level.h"
 #include "coord/metadata/metadata.h"

@@ -1,7 +1,7 @@
 /* What a topic here gives up if it follows the other site. Nothing here changes anything. */
 #pragma once
 
-#include "broker/features/mirror/progress.h"
+#include "broker/features/mirror/task/progress.h"
 
 /* Where each partition will end, if it is cut at `ends`: at their offset, or earlier where their
  * leader epoch ends here. -1: its leader does not answer. */

@@ -1,12 +1,12 @@
 /* A failover: the copy says what it gives up, and takes writes. It never asks the source. */
-#include "broker/features/mirror/changes.h"
 #include "broker/features/mirror/metadata/queue_marks.h"
 #include "broker/features/mirror/metadata/queue_starts.h"
-#include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/failover_points.h"
 #include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/promotion/sites.h"
 #include "broker/features/mirror/schemas/follow.h"
+#include "broker/features/mirror/task/changes.h"
+#include "broker/features/mirror/task/progress.h"
 #include "proto/base/logging.h"
 
 #define POINT_AGE_MS_MAX 60000

@@ -2,9 +2,9 @@
 #include <unistd.h>
 
 #include "broker/features/mirror/metadata/copy.h"
-#include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/failover_points.h"
 #include "broker/features/mirror/promotion/sites.h"
+#include "broker/features/mirror/task/progress.h"
 #include "coord/metadata/txn.h"
 #include "proto/base/clock.h"
 #include "proto/records.h"

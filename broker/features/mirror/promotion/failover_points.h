@@ -15,7 +15,7 @@
  */
 #pragma once
 
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 
 /* One round. `waiting` is a point whose records were not all here in the round before. */
 void failover_point_advance(struct mirror_task *task, struct buffer *waiting);

@@ -1,7 +1,7 @@
 /* What only this site has is given up only if somebody has accepted that, by its name. */
 #pragma once
 
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 
 struct loss {
     struct slice name;     /* as in coord/compare/compare.h */

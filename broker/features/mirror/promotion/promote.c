@@ -10,11 +10,11 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "broker/features/mirror/bounds.h"
 #include "broker/features/mirror/metadata/copy.h"
-#include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/sites.h"
 #include "broker/features/mirror/schemas/follow.h"
+#include "broker/features/mirror/task/bounds.h"
+#include "broker/features/mirror/task/progress.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"

@@ -7,8 +7,8 @@
  */
 #pragma once
 
-#include "broker/features/mirror/promotion/pair.h"
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/pair.h"
+#include "broker/features/mirror/task/task.h"
 
 /* Submits a change of these topics' state. `c` has all but the mirror, the time and the topics. */
 void states_change(struct mirror_task *task, const struct image_topic **topics, int32_t count,

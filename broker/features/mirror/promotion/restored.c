@@ -1,9 +1,9 @@
 /* A restore begins a new generation of a cluster. A mirror's connections refuse another generation
  * than the stored one (records/source.c), so neither records nor rights go back by themselves. */
-#include "broker/features/mirror/changes.h"
 #include "broker/features/mirror/promotion/cuts.h"
 #include "broker/features/mirror/promotion/sites.h"
 #include "broker/features/mirror/schemas/follow.h"
+#include "broker/features/mirror/task/changes.h"
 #include "coord/image/image_tier.h"
 
 bool generation_ask(struct mirror_task *task, struct slice *out)

@@ -3,17 +3,17 @@
 
 #include <unistd.h>
 
-#include "broker/features/mirror/changes.h"
-#include "broker/features/mirror/differences.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/ledger.h"
 #include "broker/features/mirror/metadata/offsets.h"
 #include "broker/features/mirror/metadata/queue_starts.h"
 #include "broker/features/mirror/promotion/cuts.h"
+#include "broker/features/mirror/promotion/differences.h"
 #include "broker/features/mirror/promotion/losses.h"
 #include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/promotion/starts.h"
 #include "broker/features/mirror/schemas/follow.h"
+#include "broker/features/mirror/task/changes.h"
 #include "coord/image/image_tier.h"
 #include "proto/base/clock.h"
 #include "proto/base/order.h"

@@ -9,8 +9,8 @@
  */
 #pragma once
 
-#include "broker/features/mirror/promotion/pair.h"
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/pair.h"
+#include "broker/features/mirror/task/task.h"
 
 /* The source's answer to MirrorFacts. NULL after a problem. */
 const struct mirror_facts_response *facts_ask(struct mirror_task *task,

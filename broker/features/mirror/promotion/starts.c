@@ -4,8 +4,8 @@
 #include "broker/core/config/topic_settings.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/queue_starts.h"
-#include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/losses.h"
+#include "broker/features/mirror/task/progress.h"
 #include "coord/image/image_shares.h"
 
 #define LIST_OFFSETS_VERSION 5

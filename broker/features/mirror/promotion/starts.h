@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 
 /* A topic that is to follow the other site. */
 struct following {

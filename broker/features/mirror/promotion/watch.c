@@ -1,9 +1,9 @@
 /* Watches the source after a promotion: for a forgotten writer, and for how far `mirror back`
  * is. */
 #include "broker/features/mirror/metadata/ledger.h"
-#include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/promotion/sites.h"
+#include "broker/features/mirror/task/progress.h"
 
 void watch_note_promoted(struct mirror_task *task)
 {

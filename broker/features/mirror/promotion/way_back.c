@@ -1,13 +1,13 @@
 /* See way_back.h. */
 #include "broker/features/mirror/promotion/way_back.h"
 
-#include "broker/features/mirror/changes.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/ledger.h"
 #include "broker/features/mirror/metadata/offsets.h"
-#include "broker/features/mirror/progress.h"
 #include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/promotion/sites.h"
+#include "broker/features/mirror/task/changes.h"
+#include "broker/features/mirror/task/progress.h"
 #include "coord/image/level.h"
 #include "coord/metadata/txn.h"
 

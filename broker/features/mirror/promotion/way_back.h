@@ -8,7 +8,7 @@
  */
 #pragma once
 
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 
 /* Refuses topics that a change of sides has sealed. */
 bool way_back_allows(struct mirror_task *task, const struct image_topic **topics, int32_t count);

@@ -2,7 +2,7 @@
  * nothing for a mirror that has no registry to follow. */
 #pragma once
 
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 #include "coord/image/schema_mirror.h"
 
 /* Whether these may be MIRROR_REGISTRY. Settings are not secret, so they have no password. */

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "broker/features/mirror/schemas/plan.h"
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 #include "broker/features/schema_client/remote.h"
 
 /* `img` is this cluster's. Call listing_deinit() also after a problem. */

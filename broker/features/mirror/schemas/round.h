@@ -1,7 +1,7 @@
 /* One look at the source's registry, and what follows from it. */
 #pragma once
 
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 #include "coord/image/schema_mirror.h"
 
 enum round_aim {

@@ -1,5 +1,5 @@
 /* See pair.h. */
-#include "broker/features/mirror/promotion/pair.h"
+#include "broker/features/mirror/task/pair.h"
 
 #include "coord/image/schema_mirror.h"
 #include "proto/base/mutant.h"

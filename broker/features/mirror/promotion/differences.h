@@ -1,7 +1,7 @@
 /* Runs the comparison of coord/compare on this node, with the mirror's login at the source. */
 #pragma once
 
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 
 /* A setting of a request: like MIRROR_ACCEPT, but it is not stored. */
 #define ACCEPT_ONCE "accept.once"

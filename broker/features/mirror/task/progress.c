@@ -1,7 +1,7 @@
 /* See progress.h. */
-#include "broker/features/mirror/progress.h"
+#include "broker/features/mirror/task/progress.h"
 
-#include "broker/features/mirror/metadata/choice.h"
+#include "broker/features/mirror/task/choice.h"
 
 struct place {
     struct uuid topic_id;

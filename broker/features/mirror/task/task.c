@@ -1,12 +1,12 @@
 /* See task.h. Connections belong to one network thread, which posts a semaphore for each
  * answer. */
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "broker/features/mirror/promotion/pair.h"
-#include "broker/features/mirror/requests.h"
+#include "broker/features/mirror/task/pair.h"
+#include "broker/features/mirror/task/requests.h"
 #include "coord/quorum/pending.h"
 #include "proto/client/singly.h"
 #include "proto/text/names.h"

@@ -1,7 +1,7 @@
 /* Which step of a move needs which request of the source, and in which versions. */
 #pragma once
 
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 
 struct source_need {
     int16_t api_key, version_min, version_max;

@@ -1,5 +1,5 @@
 /* See bounds.h. */
-#include "broker/features/mirror/bounds.h"
+#include "broker/features/mirror/task/bounds.h"
 
 #include "coord/image/image_mirrors.h"
 #include "proto/base/mutant.h"

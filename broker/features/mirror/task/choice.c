@@ -1,7 +1,7 @@
 /* See choice.h. */
-#include "broker/features/mirror/metadata/choice.h"
+#include "broker/features/mirror/task/choice.h"
 
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 #include "coord/image/topic_rules.h"
 
 static bool is_of_provider(struct slice name)

@@ -1,5 +1,5 @@
 /* See requests.h. */
-#include "broker/features/mirror/requests.h"
+#include "broker/features/mirror/task/requests.h"
 
 #include "proto/client/singly.h"
 #include "proto/client/versions.h"

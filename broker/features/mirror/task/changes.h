@@ -1,7 +1,7 @@
 /* Changes a mirror's own settings, and waits until a change has reached all brokers. */
 #pragma once
 
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 
 /* The resource must have room for one more. A null value removes the setting. */
 void mirror_setting_put(struct image_resource *r, struct slice name, struct slice value);

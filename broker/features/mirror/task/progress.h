@@ -1,7 +1,7 @@
 /* How far the partitions of a mirror are, on both sides. */
 #pragma once
 
-#include "broker/features/mirror/task.h"
+#include "broker/features/mirror/task/task.h"
 
 struct progress {
     struct question *brokers; /* MirrorProgress of each live broker */

@@ -1,5 +1,5 @@
 /* See differences.h. */
-#include "broker/features/mirror/differences.h"
+#include "broker/features/mirror/promotion/differences.h"
 
 #include <unistd.h>
 

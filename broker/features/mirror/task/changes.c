@@ -1,5 +1,5 @@
 /* See changes.h. */
-#include "broker/features/mirror/changes.h"
+#include "broker/features/mirror/task/changes.h"
 
 #include "proto/base/order.h"
 
