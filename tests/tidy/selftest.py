@@ -75,6 +75,9 @@ CASES = [ # check, findings, files
     ("includes", 1, {"broker/core/net/a.c": c('#include "broker/core/requests/request.h"')}),
     ("includes", 0, {"broker/core/requests/a.c": c('#include "broker/core/net/net.h"\n'
                                               '#include "broker/self.h"')}),
+    *(("includes", 1, {f"broker/features/{lower}/a.c": c(f'#include "broker/features/{upper}/b.h"'),
+                       f"broker/features/{upper}/b.h": c("")})
+      for lower, upper in (("mirror/task", "mirror"), ("queues/state", "queues/dead_letters"))),
     ("includes", 1, {"cli/a.c": c('#include "broker/node.h"')}),
     ("includes", 0, {"cli/a.c": c('#include "broker/core/net/tls_revoked.h"')}),
     ("includes", 1, {"broker/node.c": c('#include "cli/cli.h"')}),
