@@ -5,7 +5,9 @@ import time
 
 import pytest
 
+from commands import command
 from load import Load
+from messages import ask
 from millrace_cluster import until
 from model import HANGS_IN_SYNCS, MODEL, MS
 
@@ -54,7 +56,7 @@ def writing(cluster, topic):
 
 
 def busy(cluster):
-    return writing(cluster, cluster.create_topic("busy", PARTITIONS))
+    return writing(cluster, cluster.create_topic("busy", PARTITIONS, min_insync_replicas="2"))
 
 
 def test_nobody_leaves_if_all_disks_are_slow(cluster):
@@ -83,6 +85,55 @@ def test_slowness_shrinks_no_isr_below_its_minimum_or_below_two(cluster, replica
         slow_down(cluster, [node], 50)
         until(lambda: has_left(cluster, node), 5, "its leaving where it may")
         stays_whole(cluster, "tight", replicas)
+
+
+def fill(cluster, topic, megabytes):
+    for number in range(2 * megabytes):
+        cluster.write(topic, [bytes(500_000)], number % PARTITIONS)
+
+
+def test_a_follower_behind_a_thin_link_catches_up(cluster):
+    node, _ = plain_brokers(cluster)
+    topic = cluster.create_on("bulk", *[[cluster.controller(), node]] * PARTITIONS,
+                              min_insync_replicas="1")
+    cluster.stop(node)
+    fill(cluster, topic, 6)
+    link = MODEL.links[cluster.controller()][node]
+    link.bytes_per_s, before = 500_000, link.bytes
+    cluster.start(node)
+    cluster.await_isr(topic, 2, 20)
+    assert link.bytes - before < 7_000_000
+
+
+def test_a_move_that_fills_the_queue_of_a_disk_demotes_nobody(cluster):
+    node, source = plain_brokers(cluster)
+    topic = cluster.create_on("bulk", *[[source]] * PARTITIONS, min_insync_replicas="1")
+    fill(cluster, topic, 120)
+    for each in cluster.ids():
+        cluster.disk(each).bytes_per_s = 15_000_000
+    with cluster.connect(source) as conn:
+        moves = [{"partition_index": i, "replicas": [source, node]} for i in range(PARTITIONS)]
+        ask(conn, "AlterPartitionReassignments", 0, timeout_ms=5000,
+            topics=[{"name": topic, "partitions": moves}])
+    cluster.await_isr(topic, 2, 30)
+    assert not logged(cluster, DEMOTED)
+
+
+def test_a_restart_waits_for_a_slow_replica_only_until_it_has_caught_up(cluster):
+    slow, other = plain_brokers(cluster)
+    with busy(cluster):
+        slow_down(cluster, [slow], 50)
+        until(lambda: has_left(cluster, slow), 5, "ISRs without it")
+        assert command(cluster, "restart-check", other).returncode == 0
+    for source in set(cluster.ids()) - {slow}:
+        MODEL.links[source][slow].bytes_per_s = 300_000
+    fill(cluster, "busy", 6)
+    time.sleep(6)
+    refused = command(cluster, "restart-check", other)
+    assert refused.returncode == 1 and re.search(r"copy about \d{7} bytes", refused.stdout)
+    assert command(cluster, "restart-check", other, "--wait").returncode == 0
+    cluster.stop(other)
+    until(lambda: all(slow in p.isr for p in partitions(cluster, "busy")), 5, "its joining")
 
 
 def test_a_node_returns_later_the_second_time(cluster):
