@@ -45,6 +45,16 @@ static const struct option *find_in(const struct option *options, char letter, c
     return NULL;
 }
 
+/* Scripts have shortened other options to beginnings that these have, too. */
+static bool must_be_whole(const struct option *option)
+{
+    static const char *const NAMES[] = {"accept", "brokers", "cluster", "keep-records"};
+    FOR_EACH (name, NAMES, ARRAY_COUNT(NAMES))
+        if (strcmp(option->name, *name) == 0)
+            return true;
+    return false;
+}
+
 /* Returns the only option whose name begins like this. */
 static const struct option *find_shortened(const struct option *options, const char *name,
                                            size_t size)
@@ -52,7 +62,8 @@ static const struct option *find_shortened(const struct option *options, const c
     const struct option *found = NULL;
     int count = 0;
     for (; options != NULL && options->name != NULL; options++)
-        if (size > 0 && strncmp(options->name, name, size) == 0 && count++ == 0)
+        if (size > 0 && strncmp(options->name, name, size) == 0 && !must_be_whole(options) &&
+            count++ == 0)
             found = options;
     return count == 1 ? found : NULL;
 }
@@ -95,6 +106,9 @@ static int option_read(struct args *a, char **words, int count, int *i)
         if (option == NULL)
             return unknown(a->command, "unknown option", word);
         value = word[2 + size] == '=' ? word + 3 + size : NULL;
+        bool has_value = value != NULL || (*i + 1 < count && words[*i + 1][0] != '-');
+        if (must_be_whole(option) && !has_value) /* --accept alone is --accept-loss */
+            option = find_shortened(a->command->options, word + 2, size) ?: option;
         if (option->value == NULL && value != NULL)
             return say(STATUS_USAGE, "--%s takes no value", option->name);
         if (option->value != NULL && value == NULL && *i + 1 == count)

@@ -334,6 +334,8 @@ def test_fewer_or_other_brokers_serve_at_once(make_cluster, tmp_path):
     lose_everything(lost)
     assert "--brokers" in millrace("restore", lost, 2, url, status=1)
     assert "not one of" in millrace("restore", lost, 2, url, "--accept", "all", status=1)
+    for short in "--accept", "--acc":  # of --accept-loss
+        assert "not one of" in millrace("restore", lost, 2, url, short, "--accept=all", status=1)
     millrace("restore", lost, 2, url, "--brokers", "2,3")
     for node in 2, 3:
         lost.start(node)
