@@ -5,13 +5,14 @@ endif()
 
 # Unit tests: tests/unit/<folder>/[<room>/]test_<name>.c -> unit_<folder>_<name>, linked with that
 # folder's library.
+add_library(unit_main OBJECT EXCLUDE_FROM_ALL unit/unit.c)
 foreach(folder proto replication coord broker cli)
   file(GLOB_RECURSE UNIT_TESTS CONFIGURE_DEPENDS unit/${folder}/test_*.c)
   foreach(source ${UNIT_TESTS})
     get_filename_component(base ${source} NAME_WE)
     string(REPLACE "test_" "unit_${folder}_" name ${base})
     add_executable(${name} EXCLUDE_FROM_ALL ${source})
-    target_link_libraries(${name} PRIVATE mr_${folder} ${CMOCKA_LIBRARY})
+    target_link_libraries(${name} PRIVATE unit_main mr_${folder} ${CMOCKA_LIBRARY})
     target_compile_options(${name} PRIVATE -O0
                            $<$<C_COMPILER_ID:GNU>:-Wno-format-truncation>) # quicker to build
     add_dependencies(${name} generated)

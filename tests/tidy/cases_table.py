@@ -13,7 +13,7 @@ import sys
 
 PAGE = "tests/cases.md"
 NUMBERED = re.compile(r"(?:test_)?((?:[ctb]\d\d_)+)[a-z0-9_]+")
-FUNCTION = re.compile(r"^\s*(?:(?:async )?def|static void) (\w+)\(", re.M)
+FUNCTION = re.compile(r"^\s*(?:(?:async )?def |static void |\w*TEST(?:_WITH)?\()(\w+)[(),]", re.M)
 ROW = re.compile(r"^\| ([TBC]\d\d) \|(.*)\|$", re.M)
 COMPLETE = {"T": 22, "B": 23}  # every number up to these needs a row; C may have gaps
 NOT_HERE = "not here: "

@@ -1,9 +1,7 @@
 /* What systemd is told while a node starts. */
 #include "broker/service.h"
+#include "tests/unit/unit.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,11 +9,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
-static void news_reach_the_socket_that_the_manager_names(void **state)
+TEST(news_reach_the_socket_that_the_manager_names)
 {
-    (void)state;
     for (int abstract = 0; abstract < 2; abstract++) {
         char folder[] = "/tmp/millrace-service-XXXXXX";
         assert_non_null(mkdtemp(folder));
@@ -44,9 +39,8 @@ static void news_reach_the_socket_that_the_manager_names(void **state)
     service_tell("READY=1"); /* without a socket this does nothing */
 }
 
-static void loading_extends_the_limit_until_the_logs_are_there(void **state)
+TEST(loading_extends_the_limit_until_the_logs_are_there)
 {
-    (void)state;
     struct service_start s = {0};
     char news[128];
     assert_false(service_start_news(&s, 1000, 0, true, news, sizeof(news)));
@@ -57,13 +51,4 @@ static void loading_extends_the_limit_until_the_logs_are_there(void **state)
     assert_true(service_start_news(&s, 11000, 9, false, news, sizeof(news)));
     assert_string_equal(news, "READY=1\nSTATUS=waiting for the other nodes");
     assert_false(service_start_news(&s, 90000, 9, false, news, sizeof(news)));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(news_reach_the_socket_that_the_manager_names),
-        cmocka_unit_test(loading_extends_the_limit_until_the_logs_are_there),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

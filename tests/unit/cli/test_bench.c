@@ -1,20 +1,13 @@
 /* The arithmetic of `millrace bench`: rates, percentiles, and who is blamed. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "cli/bench/plan.h"
 #include "proto/base/vec.h"
+#include "tests/unit/unit.h"
 
-static void rates_are_rising_numbers_of_megabytes(void **state)
+TEST(rates_are_rising_numbers_of_megabytes)
 {
     static const char *const WRONG[] = {"",    "0",   "-1",     "1e3",    "10MB",  "1.2.3",
                                         "2,1", "1,1", "0.0001", "100001", "1 000", "."};
     struct plan p;
-    (void)state;
     assert_null(plan_rates_read(&p, "0.001, 2.5,100000,"));
     assert_int_equal(p.rates_count, 3);
     assert_memory_equal(p.rates, ((int64_t[]){1000, 2500000, 100000000000}), 3 * sizeof(int64_t));
@@ -23,10 +16,9 @@ static void rates_are_rising_numbers_of_megabytes(void **state)
             fail_msg("%s is taken", *text);
 }
 
-static void a_percentile_is_at_most_one_percent_too_high(void **state)
+TEST(a_percentile_is_at_most_one_percent_too_high)
 {
     static struct latencies l;
-    (void)state;
     for (int64_t i = 1; i <= 1000; i++)
         latencies_add(&l, i * i * 7);
     for (int64_t i = 1; i <= 1000; i++)
@@ -37,10 +29,9 @@ static void a_percentile_is_at_most_one_percent_too_high(void **state)
     assert_int_equal(latencies_at(&l, 2000, 501), -1);
 }
 
-static void who_falls_behind_is_named(void **state)
+TEST(who_falls_behind_is_named)
 {
     static struct step s;
-    (void)state;
     step_init(&s, &(struct plan){.record_bytes = 1000, .seconds = 5}, PLAN_MB);
     assert_int_equal(s.records, 6000);
     assert_int_equal(step_due_us(&s, s.first), 1000000);
@@ -61,14 +52,4 @@ static void who_falls_behind_is_named(void **state)
     s.in_time = 5000;
     s.acknowledged--;
     assert_int_equal(step_judge(&s), VERDICT_CLUSTER);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(rates_are_rising_numbers_of_megabytes),
-        cmocka_unit_test(a_percentile_is_at_most_one_percent_too_high),
-        cmocka_unit_test(who_falls_behind_is_named),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

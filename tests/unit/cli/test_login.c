@@ -1,16 +1,11 @@
 /* Client settings for login (credentials, addresses), and the SCRAM proof of the password. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <errno.h>
 #include <stdlib.h>
 
 #include "cli/client/cluster.h"
 #include "proto/client/scram.h"
 #include "proto/text/address.h"
+#include "tests/unit/unit.h"
 
 static void assert_text(struct buffer *b, const char *wanted)
 {
@@ -21,13 +16,12 @@ static void assert_text(struct buffer *b, const char *wanted)
 }
 
 /* The example of RFC 7677, section 3. */
-static void the_example_of_the_standard(void **state)
+TEST(the_example_of_the_standard)
 {
     static const char FIRST[] = "r=rOprNGfwEbeRWgbNEkqO%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0,"
                                 "s=W22ZaJ0SNY7soEsUEjb6gQ==,i=4096";
     struct scram s;
     struct buffer out = {0};
-    (void)state;
     scram_begin(&s, "SCRAM-SHA-256", "user", "rOprNGfwEbeRWgbNEkqO", &out);
     assert_text(&out, "n,,n=user,r=rOprNGfwEbeRWgbNEkqO");
     assert_int_equal(scram_answer(&s, "pencil", SLICE(FIRST), &out), 0);
@@ -40,7 +34,7 @@ static void the_example_of_the_standard(void **state)
     buffer_deinit(&out);
 }
 
-static void a_wrong_broker_gets_no_proof(void **state)
+TEST(a_wrong_broker_gets_no_proof)
 {
     static const char *const WRONG[] = {
         "",
@@ -53,7 +47,6 @@ static void a_wrong_broker_gets_no_proof(void **state)
     };
     struct scram s;
     struct buffer out = {0};
-    (void)state;
     scram_begin(&s, "SCRAM-SHA-512", "a,b=c", "mine", &out);
     assert_text(&out, "n,,n=a=2Cb=3Dc,r=mine");
     for (size_t i = 0; i < ARRAY_COUNT(WRONG); i++)
@@ -79,9 +72,8 @@ static void jaas(const char *config, const char *user, const char *password)
     properties_deinit(&s.all);
 }
 
-static void credentials_of_a_java_client(void **state)
+TEST(credentials_of_a_java_client)
 {
-    (void)state;
     jaas("org.apache.kafka.common.security.plain.PlainLoginModule required username=\"alice\" "
          "password=\"a \\\"b\\\" ;\";",
          "alice", "a \"b\" ;");
@@ -91,10 +83,9 @@ static void credentials_of_a_java_client(void **state)
     jaas("X required myusername=\"x\";", NULL, NULL);
 }
 
-static void names_of_both_libraries_are_one_setting(void **state)
+TEST(names_of_both_libraries_are_one_setting)
 {
     struct settings s = {0};
-    (void)state;
     settings_put(&s, "metadata.broker.list", "a");
     assert_string_equal(setting(&s, "bootstrap.servers"), "a");
     settings_put(&s, "bootstrap.servers", "");
@@ -114,11 +105,10 @@ static void address(const char *text, const char *host, int32_t port)
     assert_int_equal(found.port, port);
 }
 
-static void addresses(void **state)
+TEST(addresses)
 {
     static const char *const WRONG[] = {"",    ":",       "A://", "a:",     "a:x",
                                         "a:0", "a:65536", "[]:1", "a:9092x"};
-    (void)state;
     address("broker", "broker", 9092);
     address("broker:1234", "broker", 1234);
     address("[::1]:1234", "::1", 1234);
@@ -131,16 +121,4 @@ static void addresses(void **state)
         if (address_of_broker(slice_from_text(WRONG[i]), ADDRESS_KAFKA_PORT, &found))
             fail_msg("\"%s\" was taken", WRONG[i]);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_example_of_the_standard),
-        cmocka_unit_test(a_wrong_broker_gets_no_proof),
-        cmocka_unit_test(credentials_of_a_java_client),
-        cmocka_unit_test(names_of_both_libraries_are_one_setting),
-        cmocka_unit_test(addresses),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,17 +1,11 @@
 /* Memory of one request: alignment, zeroes, the limit. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "proto/base/arena.h"
+#include "tests/unit/unit.h"
 
-static void memory_is_zeroed_aligned_and_apart(void **state)
+TEST(memory_is_zeroed_aligned_and_apart)
 {
-    (void)state;
     struct arena a;
     arena_init(&a, 0);
     static const size_t sizes[] = {0, 1, 15, 16, 17, 700, 5000, 100000, 3};
@@ -30,9 +24,8 @@ static void memory_is_zeroed_aligned_and_apart(void **state)
     assert_int_equal(a.used_bytes, 0);
 }
 
-static void limit_is_never_passed(void **state)
+TEST(limit_is_never_passed)
 {
-    (void)state;
     struct arena a;
     arena_init(&a, 100);
     assert_non_null(arena_alloc(&a, 64));
@@ -44,9 +37,8 @@ static void limit_is_never_passed(void **state)
     assert_int_equal(a.limit_bytes, 100); /* the limit stays set for the next request */
 }
 
-static void array_of_overflowing_size_is_refused(void **state)
+TEST(array_of_overflowing_size_is_refused)
 {
-    (void)state;
     struct arena a;
     arena_init(&a, 0);
     assert_null(arena_alloc_array(&a, SIZE_MAX / 2, 3));
@@ -55,9 +47,8 @@ static void array_of_overflowing_size_is_refused(void **state)
     arena_deinit(&a);
 }
 
-static void our_own_answers_ignore_the_limit(void **state)
+TEST(our_own_answers_ignore_the_limit)
 {
-    (void)state;
     struct arena a;
     arena_init(&a, 16);
     assert_non_null(arena_need(&a, 1000));
@@ -68,15 +59,4 @@ static void our_own_answers_ignore_the_limit(void **state)
     struct slice empty = arena_text(&a, "");
     assert_true(empty.data != NULL && empty.size == 0);
     arena_deinit(&a);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(memory_is_zeroed_aligned_and_apart),
-        cmocka_unit_test(limit_is_never_passed),
-        cmocka_unit_test(array_of_overflowing_size_is_refused),
-        cmocka_unit_test(our_own_answers_ignore_the_limit),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,5 @@
 /* Slices, ids, lists. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include <errno.h>
 
@@ -13,10 +7,10 @@
 #include "proto/base/list.h"
 #include "proto/base/rng.h"
 #include "proto/base/slice.h"
+#include "tests/unit/unit.h"
 
-static void slices_compare_as_bytes(void **state)
+TEST(slices_compare_as_bytes)
 {
-    (void)state;
     assert_true(slice_compare(SLICE("a"), SLICE("b")) < 0);
     assert_true(slice_compare(SLICE("ab"), SLICE("a")) > 0);
     assert_true(slice_compare(SLICE("\xff"), SLICE("a")) > 0);
@@ -28,9 +22,8 @@ static void slices_compare_as_bytes(void **state)
     free(text);
 }
 
-static void uuid_text_is_kafkas(void **state)
+TEST(uuid_text_is_kafkas)
 {
-    (void)state;
     char text[UUID_TEXT_SIZE];
     uuid_to_text(UUID_ZERO, text);
     assert_string_equal(text, "AAAAAAAAAAAAAAAAAAAAAA");
@@ -54,9 +47,8 @@ struct item {
     struct list link;
 };
 
-static void list_keeps_order_and_survives_removal_inside_the_loop(void **state)
+TEST(list_keeps_order_and_survives_removal_inside_the_loop)
 {
-    (void)state;
     struct list head, other;
     struct item items[5] = {{0}, {.value = 1}, {.value = 2}, {.value = 3}, {.value = 4}};
     list_init(&head);
@@ -82,9 +74,8 @@ static void list_keeps_order_and_survives_removal_inside_the_loop(void **state)
     assert_null(list_pop_front(&other));
 }
 
-static void buffer_grows(void **state)
+TEST(buffer_grows)
 {
-    (void)state;
     struct buffer b = {0};
     assert_int_equal(buffer_slice(&b).size, 0);
     assert_non_null(buffer_slice(&b).data);
@@ -95,15 +86,4 @@ static void buffer_grows(void **state)
     assert_int_equal(b.size, 2003);
     assert_memory_equal(b.data + 1998, "9,end", 5);
     buffer_deinit(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(slices_compare_as_bytes),
-        cmocka_unit_test(uuid_text_is_kafkas),
-        cmocka_unit_test(list_keeps_order_and_survives_removal_inside_the_loop),
-        cmocka_unit_test(buffer_grows),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,20 +1,13 @@
 /* A payer holds at most as much of a budget as it leaves free. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/base/budget.h"
+#include "tests/unit/unit.h"
 
 #define PAYER(name) ((struct payer){b, SLICE(name)})
 
-static void each_payer_gets_half_of_what_is_left(void **state)
+TEST(each_payer_gets_half_of_what_is_left)
 {
     struct budget *b = budget_new("test", 100);
     struct charge first = {0}, second = {0}, other = {0};
-    (void)state;
     assert_false(charge_set(&first, PAYER("a"), 51));
     assert_true(charge_set(&first, PAYER("a"), 30) && charge_add(&second, PAYER("a"), 20));
     assert_false(charge_add(&second, PAYER("a"), 1));
@@ -30,11 +23,10 @@ static void each_payer_gets_half_of_what_is_left(void **state)
     budget_free(b);
 }
 
-static void a_charge_moves_to_its_new_payer_or_stays(void **state)
+TEST(a_charge_moves_to_its_new_payer_or_stays)
 {
     struct budget *b = budget_new("test", 100);
     struct charge moved = {0}, other = {0};
-    (void)state;
     charge_force(&moved, PAYER("a"), 200);
     assert_false(charge_set(&moved, PAYER("b"), 60));
     assert_int_equal(moved.amount, 200);
@@ -45,11 +37,4 @@ static void a_charge_moves_to_its_new_payer_or_stays(void **state)
     charge_end(&moved);
     charge_end(&other);
     budget_free(b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(each_payer_gets_half_of_what_is_left),
-                                       cmocka_unit_test(a_charge_moves_to_its_new_payer_or_stays)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

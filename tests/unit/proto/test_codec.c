@@ -1,16 +1,11 @@
 /* Compression codecs: output of other libraries, round trips, and hostile streams. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include <errno.h>
 
 #include "proto/base/rng.h"
 #include "proto/codec.h"
+#include "tests/unit/unit.h"
 
 #define BYTES(s)                                                                                   \
     {                                                                                              \
@@ -56,9 +51,8 @@ static const struct {
          "\x33\x34\x35\x36\x37\x38\x39\x01\x00\xa4\x54\x8e")},
 };
 
-static void reads_what_other_libraries_wrote(void **state)
+TEST(reads_what_other_libraries_wrote)
 {
-    (void)state;
     struct buffer out = {0};
     for (size_t i = 0; i < ARRAY_COUNT(foreign); i++) {
         buffer_clear(&out);
@@ -69,9 +63,8 @@ static void reads_what_other_libraries_wrote(void **state)
     buffer_deinit(&out);
 }
 
-static void every_cut_stream_is_refused_and_out_kept(void **state)
+TEST(every_cut_stream_is_refused_and_out_kept)
 {
-    (void)state;
     struct buffer out = {0};
     buffer_append(&out, "keep", 4);
     for (size_t i = 0; i < ARRAY_COUNT(foreign); i++) {
@@ -93,9 +86,8 @@ static void every_cut_stream_is_refused_and_out_kept(void **state)
     buffer_deinit(&out);
 }
 
-static void flipped_bits_never_do_harm(void **state)
+TEST(flipped_bits_never_do_harm)
 {
-    (void)state;
     struct buffer out = {0};
     for (size_t i = 0; i < ARRAY_COUNT(foreign); i++) {
         struct slice in = foreign[i].bytes;
@@ -125,9 +117,8 @@ static void fill_mixed(struct buffer *out, size_t size, uint64_t seed)
     }
 }
 
-static void round_trips_at_every_size(void **state)
+TEST(round_trips_at_every_size)
 {
-    (void)state;
     static const size_t sizes[] = {0, 1, 100, 32768, 32769, 65536, 65537, MB, MB + 3};
     struct buffer in = {0}, packed = {0}, out = {0};
     fill_mixed(&in, MB + 3, 7);
@@ -149,9 +140,8 @@ static void round_trips_at_every_size(void **state)
     buffer_deinit(&out);
 }
 
-static void any_level_is_taken(void **state)
+TEST(any_level_is_taken)
 {
-    (void)state;
     static const int levels[] = {-200000, -1, 0, 1, 9, 12, 17, 22, 1000};
     struct buffer packed = {0}, out = {0};
     for (int codec = CODEC_GZIP; codec <= CODEC_ZSTD; codec++) {
@@ -168,9 +158,8 @@ static void any_level_is_taken(void **state)
 }
 
 /* Decompresses 64 MB of zeros with a limit of 1 MB. Memory use stays near the limit. */
-static void F128_a_bomb_is_not_inflated_past_the_limit(void **state)
+TEST(F128_a_bomb_is_not_inflated_past_the_limit)
 {
-    (void)state;
     size_t size = 64 * (size_t)MB;
     uint8_t *zeros = mem_zalloc(size);
     struct buffer packed = {0};
@@ -187,9 +176,8 @@ static void F128_a_bomb_is_not_inflated_past_the_limit(void **state)
     free(zeros);
 }
 
-static void a_snappy_block_that_lies_about_its_size_allocates_nothing(void **state)
+TEST(a_snappy_block_that_lies_about_its_size_allocates_nothing)
 {
-    (void)state;
     struct buffer out = {0};
     assert_int_equal(
         codec_decompress(CODEC_SNAPPY, SLICE("\xff\xff\xff\xff\x0f\x00\x61"), &out, SIZE_MAX),
@@ -198,9 +186,8 @@ static void a_snappy_block_that_lies_about_its_size_allocates_nothing(void **sta
     buffer_deinit(&out);
 }
 
-static void a_zstd_window_past_the_bound_is_refused(void **state)
+TEST(a_zstd_window_past_the_bound_is_refused)
 {
-    (void)state;
     struct buffer out = {0};
     /* Window descriptor 0x90: 2^28 bytes; then one empty last block. */
     assert_int_equal(
@@ -211,9 +198,8 @@ static void a_zstd_window_past_the_bound_is_refused(void **state)
     buffer_deinit(&out);
 }
 
-static void lz4_blocks_that_depend_on_each_other_are_refused(void **state)
+TEST(lz4_blocks_that_depend_on_each_other_are_refused)
 {
-    (void)state;
     uint8_t frame[64];
     struct buffer out = {0};
     struct slice in = foreign[2].bytes;
@@ -224,9 +210,8 @@ static void lz4_blocks_that_depend_on_each_other_are_refused(void **state)
 }
 
 /* Logs may have such a frame, though producers cannot add one. */
-static void an_lz4_frame_that_java_cannot_read_is_still_decompressed(void **state)
+TEST(an_lz4_frame_that_java_cannot_read_is_still_decompressed)
 {
-    (void)state;
     struct buffer out = {0};
     struct slice in = SLICE("\x04\x22\x4d\x18\x60\x40\x82"
                             "\x00\x00\x00\x80\x01\x00\x00\x80x\x00\x00\x00\x00");
@@ -237,9 +222,8 @@ static void an_lz4_frame_that_java_cannot_read_is_still_decompressed(void **stat
     buffer_deinit(&out);
 }
 
-static void streams_in_a_row_are_one_stream(void **state)
+TEST(streams_in_a_row_are_one_stream)
 {
-    (void)state;
     static const int codecs[] = {CODEC_GZIP, CODEC_SNAPPY, CODEC_ZSTD};
     for (size_t i = 0; i < ARRAY_COUNT(codecs); i++) {
         struct buffer packed = {0}, out = {0};
@@ -252,9 +236,8 @@ static void streams_in_a_row_are_one_stream(void **state)
     }
 }
 
-static void names_are_those_of_compression_type(void **state)
+TEST(names_are_those_of_compression_type)
 {
-    (void)state;
     assert_string_equal(codec_name(CODEC_PRODUCER), "producer");
     assert_string_equal(codec_name(CODEC_NONE), "uncompressed");
     assert_string_equal(codec_name(CODEC_ZSTD), "zstd");
@@ -262,23 +245,4 @@ static void names_are_those_of_compression_type(void **state)
     struct buffer out = {0};
     assert_int_equal(codec_decompress(5, SLICE("x"), &out, MB), -ENOTSUP);
     assert_int_equal(codec_compress(5, 0, SLICE("x"), &out), -ENOTSUP);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(reads_what_other_libraries_wrote),
-        cmocka_unit_test(every_cut_stream_is_refused_and_out_kept),
-        cmocka_unit_test(flipped_bits_never_do_harm),
-        cmocka_unit_test(round_trips_at_every_size),
-        cmocka_unit_test(any_level_is_taken),
-        cmocka_unit_test(F128_a_bomb_is_not_inflated_past_the_limit),
-        cmocka_unit_test(a_snappy_block_that_lies_about_its_size_allocates_nothing),
-        cmocka_unit_test(a_zstd_window_past_the_bound_is_refused),
-        cmocka_unit_test(lz4_blocks_that_depend_on_each_other_are_refused),
-        cmocka_unit_test(an_lz4_frame_that_java_cannot_read_is_still_decompressed),
-        cmocka_unit_test(streams_in_a_row_are_one_stream),
-        cmocka_unit_test(names_are_those_of_compression_type),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,10 @@
 /* CRC-32C against known values and a bit-by-bit computation. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "proto/base/check.h"
 #include "proto/base/crc32c.h"
 #include "proto/base/rng.h"
+#include "tests/unit/unit.h"
 
 static uint32_t bit_by_bit(const uint8_t *p, size_t size)
 {
@@ -22,9 +17,8 @@ static uint32_t bit_by_bit(const uint8_t *p, size_t size)
     return ~crc;
 }
 
-static void known_values(void **state)
+TEST(known_values)
 {
-    (void)state;
     uint8_t zeros[32] = {0}, ones[32], up[32];
     memset(ones, 0xff, sizeof(ones));
     for (size_t i = 0; i < sizeof(up); i++)
@@ -36,9 +30,8 @@ static void known_values(void **state)
     assert_int_equal(crc32c(0, "", 0), 0);
 }
 
-static void every_size_and_alignment(void **state)
+TEST(every_size_and_alignment)
 {
-    (void)state;
     static uint8_t bytes[40000];
     struct rng rng;
     rng_init(&rng, 7);
@@ -51,9 +44,8 @@ static void every_size_and_alignment(void **state)
         assert_int_equal(crc32c(0, bytes + i, big[i]), bit_by_bit(bytes + i, big[i]));
 }
 
-static void continues_over_pieces(void **state)
+TEST(continues_over_pieces)
 {
-    (void)state;
     static uint8_t bytes[20000];
     struct rng rng;
     rng_init(&rng, 8);
@@ -64,14 +56,4 @@ static void continues_over_pieces(void **state)
         size_t cut = rng_below(&rng, sizeof(bytes));
         assert_int_equal(crc32c(crc32c(0, bytes, cut), bytes + cut, sizeof(bytes) - cut), whole);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(known_values),
-        cmocka_unit_test(every_size_and_alignment),
-        cmocka_unit_test(continues_over_pieces),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

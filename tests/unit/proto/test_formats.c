@@ -1,18 +1,11 @@
 /* What callers of proto/formats rely on. tests/formats has the types themselves. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/base/time_text.h"
 #include "proto/formats/calendar.h"
 #include "proto/formats/envelope.h"
+#include "tests/unit/unit.h"
 
-static void a_header_names_the_schema_before_a_prefix_does(void **state)
+TEST(a_header_names_the_schema_before_a_prefix_does)
 {
-    (void)state;
     struct envelope e;
     struct slice bytes = SLICE("\0\0\0\1\2body");
     assert_true(envelope_read(SLICE_NULL, bytes, &e));
@@ -27,9 +20,8 @@ static void a_header_names_the_schema_before_a_prefix_does(void **state)
     assert_false(envelope_read(bytes, SLICE_NULL, &e));
 }
 
-static void a_stored_schema_with_harmless_faults_still_reads_its_records(void **state)
+TEST(a_stored_schema_with_harmless_faults_still_reads_its_records)
 {
-    (void)state;
     struct buffer out = {0}, why = {0};
     struct schema_source source = {
         .text = SLICE("{\"type\":\"record\",\"name\":\"my-shop.R\",\"fields\":"
@@ -47,9 +39,8 @@ static void a_stored_schema_with_harmless_faults_still_reads_its_records(void **
     buffer_deinit(&why);
 }
 
-static void each_day_of_400_years_is_that_of_the_c_library(void **state)
+TEST(each_day_of_400_years_is_that_of_the_c_library)
 {
-    (void)state;
     struct buffer json = {0};
     for (int64_t day = -73100; day < 73100; day++) {
         struct calendar_time t = {day * CALENDAR_DAY_S + 3723, 5000000}, back;
@@ -62,14 +53,4 @@ static void each_day_of_400_years_is_that_of_the_c_library(void **state)
         assert_true(back.seconds == t.seconds && back.nanos == t.nanos);
     }
     buffer_deinit(&json);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_header_names_the_schema_before_a_prefix_does),
-        cmocka_unit_test(a_stored_schema_with_harmless_faults_still_reads_its_records),
-        cmocka_unit_test(each_day_of_400_years_is_that_of_the_c_library),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,18 +1,12 @@
 /* Headers and frame lengths. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "proto/frame.h"
 #include "proto/messages.h"
+#include "tests/unit/unit.h"
 
-static void header_versions_are_kafkas(void **state)
+TEST(header_versions_are_kafkas)
 {
-    (void)state;
     assert_int_equal(request_header_version(API_PRODUCE, 8), 1);
     assert_int_equal(response_header_version(API_PRODUCE, 8), 0);
     assert_int_equal(request_header_version(API_PRODUCE, 9), 2);
@@ -23,17 +17,15 @@ static void header_versions_are_kafkas(void **state)
     assert_int_equal(request_header_version(999, 0), 1);
 }
 
-static void api_versions_answers_never_have_header_tags(void **state)
+TEST(api_versions_answers_never_have_header_tags)
 {
-    (void)state;
     for (int16_t v = 0; v <= 9; v++)
         assert_int_equal(response_header_version(API_API_VERSIONS, v), 0);
     assert_int_equal(request_header_version(API_API_VERSIONS, 9), 2); /* an unknown version */
 }
 
-static void reads_a_request_header_byte_by_byte(void **state)
+TEST(reads_a_request_header_byte_by_byte)
 {
-    (void)state;
     const uint8_t frame[] = {0, 18, 0, 3, 0, 0, 0, 42, 0, 2, 'm', 'e', 1, 0, 3, 'x', 'y', 'z', 7};
     struct wire_reader r;
     struct request_header h;
@@ -50,9 +42,8 @@ static void reads_a_request_header_byte_by_byte(void **state)
     }
 }
 
-static void client_id_may_be_null(void **state)
+TEST(client_id_may_be_null)
 {
-    (void)state;
     const uint8_t frame[] = {0, 3, 0, 0, 0, 0, 0, 1, 0xff, 0xff};
     struct wire_reader r;
     struct request_header h;
@@ -61,9 +52,8 @@ static void client_id_may_be_null(void **state)
     assert_true(slice_is_null(h.client_id));
 }
 
-static void request_frame_is_read_back(void **state)
+TEST(request_frame_is_read_back)
 {
-    (void)state;
     struct heartbeat_request out, in;
     heartbeat_request_init(&out);
     out.group_id = SLICE("g");
@@ -95,9 +85,8 @@ static void request_frame_is_read_back(void **state)
     buffer_deinit(&bytes);
 }
 
-static void response_frame_counts_spliced_bytes(void **state)
+TEST(response_frame_counts_spliced_bytes)
 {
-    (void)state;
     struct file_range range = {.fd = -1, .size = 5000};
     struct fetch_partition_result part;
     struct fetch_topic_result topic;
@@ -124,9 +113,8 @@ static void response_frame_counts_spliced_bytes(void **state)
     buffer_deinit(&bytes);
 }
 
-static void an_answer_beyond_the_bound_is_refused_whole(void **state)
+TEST(an_answer_beyond_the_bound_is_refused_whole)
 {
-    (void)state;
     struct file_range range = {.fd = -1, .size = ANSWER_SIZE_MAX / 2};
     struct fetch_partition_result parts[2];
     struct fetch_topic_result topic = {.partitions = parts, .partitions_count = 1};
@@ -153,18 +141,4 @@ static void an_answer_beyond_the_bound_is_refused_whole(void **state)
     assert_int_equal(w.splices.count, 2);
     wire_writer_deinit(&w);
     buffer_deinit(&bytes);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(header_versions_are_kafkas),
-        cmocka_unit_test(api_versions_answers_never_have_header_tags),
-        cmocka_unit_test(reads_a_request_header_byte_by_byte),
-        cmocka_unit_test(client_id_may_be_null),
-        cmocka_unit_test(request_frame_is_read_back),
-        cmocka_unit_test(response_frame_counts_spliced_bytes),
-        cmocka_unit_test(an_answer_beyond_the_bound_is_refused_whole),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

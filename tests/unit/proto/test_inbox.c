@@ -1,14 +1,10 @@
 /* Inboxes: order, waking, closing, many writers. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
 #include <poll.h>
 
 #include "proto/base/thread.h"
+#include "tests/unit/unit.h"
 
 #define WRITERS  4
 #define MESSAGES 2000
@@ -45,9 +41,8 @@ static void writer_run(void *arg)
         CHECK(inbox_post(&in, &note_new(writer, i)->message));
 }
 
-static void messages_of_each_writer_arrive_in_order(void **state)
+TEST(messages_of_each_writer_arrive_in_order)
 {
-    (void)state;
     thread_set_role(&NET);
     assert_int_equal(inbox_init(&in), 0);
     pthread_t threads[WRITERS];
@@ -70,9 +65,8 @@ static void messages_of_each_writer_arrive_in_order(void **state)
     inbox_deinit(&in);
 }
 
-static void closed_inbox_takes_nothing_more(void **state)
+TEST(closed_inbox_takes_nothing_more)
 {
-    (void)state;
     assert_int_equal(inbox_init(&in), 0);
     inbox_close(&in);
     struct note *note = note_new(0, 0);
@@ -80,13 +74,4 @@ static void closed_inbox_takes_nothing_more(void **state)
     assert_int_equal(inbox_drain(&in), 0);
     free(note);
     inbox_deinit(&in);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(messages_of_each_writer_arrive_in_order),
-        cmocka_unit_test(closed_inbox_takes_nothing_more),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

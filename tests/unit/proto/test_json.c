@@ -1,25 +1,18 @@
 /* The JSON reader. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/base/base64.h"
 #include "proto/base/json.h"
+#include "tests/unit/unit.h"
 
 static const struct json *read_text(struct arena *arena, const char *text)
 {
     return json_read(arena, slice_from_text(text));
 }
 
-static void what_was_written_is_read(void **state)
+TEST(what_was_written_is_read)
 {
     static const uint8_t ALL[] = "\x01\"\\/\b\f\n\r\t\x1f\xc3\xa9\xf0\x9f\x98\x80";
     struct buffer out = {0};
     struct arena arena;
-    (void)state;
     arena_init(&arena, 0);
     json_open(&out, '{');
     json_key(&out, "text");
@@ -36,10 +29,9 @@ static void what_was_written_is_read(void **state)
     buffer_deinit(&out);
 }
 
-static void escapes_and_nesting(void **state)
+TEST(escapes_and_nesting)
 {
     struct arena arena;
-    (void)state;
     arena_init(&arena, 0);
     const struct json *list =
         read_text(&arena, " [ \"\\u00e9\\ud83d\\ude00\\u0000\" , -1.5e3, {\"a\":[true,false]} ] ");
@@ -50,7 +42,7 @@ static void escapes_and_nesting(void **state)
     arena_deinit(&arena);
 }
 
-static void wrong_texts_are_refused(void **state)
+TEST(wrong_texts_are_refused)
 {
     static const char *const WRONG[] = {"",
                                         "{",
@@ -69,7 +61,6 @@ static void wrong_texts_are_refused(void **state)
                                         "1 2",
                                         "[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[["};
     struct arena arena;
-    (void)state;
     arena_init(&arena, 0);
     for (size_t i = 0; i < sizeof(WRONG) / sizeof(*WRONG); i++)
         if (read_text(&arena, WRONG[i]) != NULL)
@@ -77,10 +68,9 @@ static void wrong_texts_are_refused(void **state)
     arena_deinit(&arena);
 }
 
-static void base64_keeps_every_byte(void **state)
+TEST(base64_keeps_every_byte)
 {
     uint8_t bytes[256];
-    (void)state;
     for (int i = 0; i < 256; i++)
         bytes[i] = (uint8_t)i;
     for (size_t size = 0; size <= 256; size++) {
@@ -91,15 +81,4 @@ static void base64_keeps_every_byte(void **state)
         buffer_deinit(&text);
         buffer_deinit(&back);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_written_is_read),
-        cmocka_unit_test(escapes_and_nesting),
-        cmocka_unit_test(wrong_texts_are_refused),
-        cmocka_unit_test(base64_keeps_every_byte),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

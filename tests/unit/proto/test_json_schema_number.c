@@ -1,17 +1,10 @@
 /* The numbers of JSON Schema are compared by their digits. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/base/check.h"
 #include "proto/formats/json_schema/number.h"
+#include "tests/unit/unit.h"
 
-static void the_order_is_exact_in_any_spelling(void **state)
+TEST(the_order_is_exact_in_any_spelling)
 {
-    (void)state;
     static const char *const RISING[][2] = {{"-1e400", "-10E+399"},
                                             {"-1.5", "-1.50"},
                                             {"0", "-0.0e7"},
@@ -27,9 +20,8 @@ static void the_order_is_exact_in_any_spelling(void **state)
                 (a > b) - (a < b));
 }
 
-static void multiples_are_decimal(void **state)
+TEST(multiples_are_decimal)
 {
-    (void)state;
     assert_int_equal(js_number_is_multiple(SLICE("0.3"), SLICE("0.1")), JS_YES);
     assert_int_equal(js_number_is_multiple(SLICE("0.35"), SLICE("0.1")), JS_NO);
     assert_int_equal(js_number_is_multiple(SLICE("-1e999999"), SLICE("1024")), JS_YES);
@@ -37,11 +29,4 @@ static void multiples_are_decimal(void **state)
     assert_int_equal(js_number_is_multiple(SLICE("1e30"), SLICE("18446744073709551616")), JS_MAYBE);
     assert_true(js_number_is_whole(SLICE("1.20e1")));
     assert_false(js_number_is_whole(SLICE("120e-2")));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(the_order_is_exact_in_any_spelling),
-                                       cmocka_unit_test(multiples_are_decimal)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

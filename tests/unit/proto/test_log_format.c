@@ -1,13 +1,8 @@
 /* Machine-readable log lines: the content of a value stays inside its field. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <string.h>
 
 #include "proto/base/log_format.h"
+#include "tests/unit/unit.h"
 
 static char line[1024];
 
@@ -30,9 +25,8 @@ static const char *format(enum log_format kind, size_t size, const char *fmt, ..
 #define LOGFMT LOG_FORMAT_LOGFMT, sizeof(line)
 #define BEGIN  "{\"ts\":\"T\",\"level\":\"INFO\",\"component\":\"isr\",\"event\":\"it happened\""
 
-static void each_fact_is_a_field(void **state)
+TEST(each_fact_is_a_field)
 {
-    (void)state;
     assert_string_equal(format(JSON, "topic=%s partition=%d reason=\"%s\" at=%.*s left=%ld", "7", 3,
                                "no room", 2, "abc", -5L),
                         BEGIN
@@ -45,9 +39,8 @@ static void each_fact_is_a_field(void **state)
     assert_string_equal(format(JSON, "%s", "free words"), BEGIN ",\"detail\":\"free words\"}");
 }
 
-static void a_value_makes_no_field_and_no_line(void **state)
+TEST(a_value_makes_no_field_and_no_line)
 {
-    (void)state;
     assert_string_equal(format(JSON, "topic=%s reason=\"%s\"", "t partition=9", "a\" b=\"\\\n\xff"),
                         BEGIN ",\"topic\":\"t partition=9\","
                               "\"reason\":\"a\\\" b=\\\"\\\\\\u000a\\ufffd\"}");
@@ -55,9 +48,8 @@ static void a_value_makes_no_field_and_no_line(void **state)
         strstr(format(LOGFMT, "topic=%s", "t partition=9"), " topic=\"t partition=9\""));
 }
 
-static void text_has_only_the_quotes_and_escapes_that_it_needs(void **state)
+TEST(text_has_only_the_quotes_and_escapes_that_it_needs)
 {
-    (void)state;
     assert_string_equal(format(LOG_FORMAT_TEXT, sizeof(line), "doing=%s value=\"%s\"",
                                "delete segment", "CN=(\\w+)"),
                         "T INFO isr: it happened doing=delete segment value=\"CN=(\\w+)\"");
@@ -66,25 +58,13 @@ static void text_has_only_the_quotes_and_escapes_that_it_needs(void **state)
         "T INFO isr: it happened a=\"x y z=1\" b=\"\\\\\\\"\" c=\"x\\\\\\\\\"");
 }
 
-static void too_long_a_line_loses_its_last_facts(void **state)
+TEST(too_long_a_line_loses_its_last_facts)
 {
     char text[3000];
-    (void)state;
     memset(text, 'x', sizeof(text) - 1);
     text[sizeof(text) - 1] = '\0';
     assert_string_equal(format(JSON, "a=%d b=%s c=%d", 1, text, 2), BEGIN ",\"a\":1}");
     text[1000] = '\0';
     assert_string_equal(format(JSON, "a=%d b=%s c=%d", 1, text, 2), BEGIN ",\"a\":1}");
     assert_string_equal(format(LOG_FORMAT_JSON, 20, "a=%d", 1), "{\"ts\":\"T\"}");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_fact_is_a_field),
-        cmocka_unit_test(a_value_makes_no_field_and_no_line),
-        cmocka_unit_test(text_has_only_the_quotes_and_escapes_that_it_needs),
-        cmocka_unit_test(too_long_a_line_loses_its_last_facts),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

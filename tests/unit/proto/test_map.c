@@ -1,21 +1,15 @@
 /* The hash map against a plain array that does the same. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "proto/base/check.h"
 #include "proto/base/map.h"
 #include "proto/base/rng.h"
+#include "tests/unit/unit.h"
 
 static int values[1000];
 
-static void finds_what_was_put(void **state)
+TEST(finds_what_was_put)
 {
-    (void)state;
     struct map m = {0};
     assert_null(map_find(&m, SLICE("a")));
     assert_null(map_put(&m, SLICE("a"), &values[1]));
@@ -30,9 +24,8 @@ static void finds_what_was_put(void **state)
     map_deinit(&m);
 }
 
-static void iterates_in_the_order_of_insertion(void **state)
+TEST(iterates_in_the_order_of_insertion)
 {
-    (void)state;
     struct map m = {0};
     for (int i = 0; i < 100; i++)
         map_put(&m, MAP_KEY(i), &values[i]);
@@ -54,9 +47,8 @@ static void iterates_in_the_order_of_insertion(void **state)
     map_deinit(&m);
 }
 
-static void agrees_with_a_plain_array_over_random_changes(void **state)
+TEST(agrees_with_a_plain_array_over_random_changes)
 {
-    (void)state;
     struct map m = {0};
     struct rng rng;
     void *expected[500] = {0};
@@ -80,14 +72,4 @@ static void agrees_with_a_plain_array_over_random_changes(void **state)
         assert_ptr_equal(map_find(&m, MAP_KEY(key)), expected[key]);
     assert_true(m.entries_count <= 4096); /* holes are reused */
     map_deinit(&m);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(finds_what_was_put),
-        cmocka_unit_test(iterates_in_the_order_of_insertion),
-        cmocka_unit_test(agrees_with_a_plain_array_over_random_changes),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,10 @@
 /* Every message in every version: round trips, truncation, hostile bytes, defaults, tags, splices.
  * */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "fill.h"
 #include "proto/messages.h"
+#include "tests/unit/unit.h"
 
 /* The struct of one API in one direction and version, filled from a seed and encoded. */
 struct sample {
@@ -101,9 +96,8 @@ static void check_round_trip(struct sample *s, uint64_t seed)
     buffer_deinit(&again);
 }
 
-static void survives_a_round_trip_in_every_version(void **state)
+TEST(survives_a_round_trip_in_every_version)
 {
-    (void)state;
     for_each_sample(20, check_round_trip);
 }
 
@@ -123,9 +117,8 @@ static void check_prefixes(struct sample *s, uint64_t seed)
     }
 }
 
-static void refuses_every_truncation(void **state)
+TEST(refuses_every_truncation)
 {
-    (void)state;
     for_each_sample(2, check_prefixes);
 }
 
@@ -147,15 +140,13 @@ static void check_mutations(struct sample *s, uint64_t seed)
     }
 }
 
-static void takes_hostile_bytes_within_its_memory_bound(void **state)
+TEST(takes_hostile_bytes_within_its_memory_bound)
 {
-    (void)state;
     for_each_sample(4, check_mutations);
 }
 
-static void refuses_versions_that_the_schema_lacks(void **state)
+TEST(refuses_versions_that_the_schema_lacks)
 {
-    (void)state;
     uint8_t zeros[64] = {0};
     for (size_t i = 0; i < api_table_count; i++) {
         struct sample s = {.api = &api_table[i], .kind = &api_table[i].request};
@@ -166,9 +157,8 @@ static void refuses_versions_that_the_schema_lacks(void **state)
     }
 }
 
-static void count_beyond_the_frame_allocates_nothing(void **state)
+TEST(count_beyond_the_frame_allocates_nothing)
 {
-    (void)state;
     /* Metadata v1: an array of 2^31-1 topics in a frame of 6 bytes. */
     const uint8_t frame[] = {0x7f, 0xff, 0xff, 0xff, 0, 0};
     struct arena arena;
@@ -182,9 +172,8 @@ static void count_beyond_the_frame_allocates_nothing(void **state)
     arena_deinit(&arena);
 }
 
-static void arena_limit_refuses_the_request(void **state)
+TEST(arena_limit_refuses_the_request)
 {
-    (void)state;
     uint8_t frame[5 + 2 * 2000] = {0, 0, 0x07, 0xd0}; /* Metadata v0: 2,000 empty topic names */
     struct arena arena;
     arena_init(&arena, 4096);
@@ -195,9 +184,8 @@ static void arena_limit_refuses_the_request(void **state)
     arena_deinit(&arena);
 }
 
-static void absent_fields_have_kafkas_defaults(void **state)
+TEST(absent_fields_have_kafkas_defaults)
 {
-    (void)state;
     const uint8_t frame[] = {0xff, 0xff, 0xff, 0xff, 0, 0, 0, 1, 0,   0, 0, 2, 0, 0, 0,
                              3,    1,    0,    0,    0, 1, 0, 1, 't', 0, 0, 0, 1, 0, 0,
                              0,    5,    0,    0,    0, 0, 0, 0, 0,   9, 0, 0, 1, 0};
@@ -224,9 +212,8 @@ static void absent_fields_have_kafkas_defaults(void **state)
     arena_deinit(&arena);
 }
 
-static void null_and_empty_array_are_told_apart(void **state)
+TEST(null_and_empty_array_are_told_apart)
 {
-    (void)state;
     const uint8_t null_array[] = {0xff, 0xff, 0xff, 0xff}, empty_array[] = {0, 0, 0, 0};
     struct wire_reader r;
     struct metadata_request in;
@@ -240,9 +227,8 @@ static void null_and_empty_array_are_told_apart(void **state)
     assert_int_equal(metadata_request_decode(&r, 0, &in), -EBADMSG); /* v0 has no null */
 }
 
-static void unknown_tags_are_skipped(void **state)
+TEST(unknown_tags_are_skipped)
 {
-    (void)state;
     /* ApiVersions v3: two strings, then tags 7 (two bytes) and 200 (none). */
     const uint8_t frame[] = {2, 'a', 2, 'b', 2, 7, 2, 0xde, 0xad, 0xc8, 1, 0};
     struct wire_reader r;
@@ -253,9 +239,8 @@ static void unknown_tags_are_skipped(void **state)
     assert_true(slice_equals_text(in.client_software_version, "b"));
 }
 
-static void a_tag_must_hold_its_value_exactly(void **state)
+TEST(a_tag_must_hold_its_value_exactly)
 {
-    (void)state;
     /* Fetch v12 is flexible; ReplicaState (tag 1) exists from v15 with 4 + 8 + 1 bytes. */
     struct fetch_request out;
     fetch_request_init(&out);
@@ -279,9 +264,8 @@ static void a_tag_must_hold_its_value_exactly(void **state)
     buffer_deinit(&bytes);
 }
 
-static void records_in_a_file_become_splices(void **state)
+TEST(records_in_a_file_become_splices)
 {
-    (void)state;
     struct file_range range = {.fd = -1, .position = 100, .size = 1000};
     struct fetch_partition_result parts[2];
     struct fetch_topic_result topic;
@@ -326,9 +310,8 @@ static void records_in_a_file_become_splices(void **state)
     }
 }
 
-static void null_where_none_may_stand_is_written_as_empty(void **state)
+TEST(null_where_none_may_stand_is_written_as_empty)
 {
-    (void)state;
     struct join_group_response out;
     join_group_response_init(&out);
     out.protocol_name = SLICE_NULL; /* nullable from v7 */
@@ -345,9 +328,8 @@ static void null_where_none_may_stand_is_written_as_empty(void **state)
     buffer_deinit(&bytes);
 }
 
-static void table_is_found_by_key(void **state)
+TEST(table_is_found_by_key)
 {
-    (void)state;
     for (size_t i = 0; i < api_table_count; i++) {
         assert_ptr_equal(api_find(api_table[i].key), &api_table[i]);
         assert_true(i == 0 || api_table[i - 1].key < api_table[i].key);
@@ -356,24 +338,4 @@ static void table_is_found_by_key(void **state)
     assert_null(api_find(4));
     assert_null(api_find(INT16_MAX));
     assert_int_equal(api_find(API_INIT_PRODUCER_ID)->version_max, 5); /* 6 is not stable in Kafka */
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(survives_a_round_trip_in_every_version),
-        cmocka_unit_test(refuses_every_truncation),
-        cmocka_unit_test(takes_hostile_bytes_within_its_memory_bound),
-        cmocka_unit_test(refuses_versions_that_the_schema_lacks),
-        cmocka_unit_test(count_beyond_the_frame_allocates_nothing),
-        cmocka_unit_test(arena_limit_refuses_the_request),
-        cmocka_unit_test(absent_fields_have_kafkas_defaults),
-        cmocka_unit_test(null_and_empty_array_are_told_apart),
-        cmocka_unit_test(unknown_tags_are_skipped),
-        cmocka_unit_test(a_tag_must_hold_its_value_exactly),
-        cmocka_unit_test(records_in_a_file_become_splices),
-        cmocka_unit_test(null_where_none_may_stand_is_written_as_empty),
-        cmocka_unit_test(table_is_found_by_key),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,6 @@
 /* Functions that compare fields. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/base/order.h"
+#include "tests/unit/unit.h"
 
 struct row {
     struct slice name;
@@ -23,9 +17,8 @@ ORDER_BY(by_turn, struct row, turn)
 ORDER_BY(by_id, struct row, id)
 ORDER_BY(by_text, struct row, text)
 
-static void each_type_is_compared_over_its_whole_range(void **state)
+TEST(each_type_is_compared_over_its_whole_range)
 {
-    (void)state;
     struct row low = {SLICE("a"), INT64_MIN, 1, {{[15] = 1}}, "ab"};
     struct row high = {SLICE("ab"), INT64_MAX, UINT64_MAX, {{[15] = 200}}, "b"};
     int (*all[])(const void *, const void *) = {by_name, by_offset, by_turn, by_id, by_text};
@@ -33,20 +26,10 @@ static void each_type_is_compared_over_its_whole_range(void **state)
         assert_true(all[i](&low, &high) < 0 && all[i](&high, &low) > 0 && all[i](&low, &low) == 0);
 }
 
-static void the_second_field_decides_only_a_tie(void **state)
+TEST(the_second_field_decides_only_a_tie)
 {
-    (void)state;
     struct row a = {.name = SLICE("a"), .offset = 2}, b = {.name = SLICE("b"), .offset = 1};
     assert_true(by_place(&a, &b) < 0);
     b.name = a.name;
     assert_true(by_place(&a, &b) > 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_type_is_compared_over_its_whole_range),
-        cmocka_unit_test(the_second_field_decides_only_a_tie),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,6 @@
 /* Parsing of start and end positions, as users write them. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/text/position.h"
+#include "tests/unit/unit.h"
 
 #define NOW_MS  1771063200000 /* 2026-02-14T10:00:00Z */
 #define HOUR_MS 3600000
@@ -28,9 +22,8 @@ static struct position at_ms(int64_t ms)
     return (struct position){POSITION_TIME, ms};
 }
 
-static void offsets_are_kcats(void **state)
+TEST(offsets_are_kcats)
 {
-    (void)state;
     reads("beginning", (struct position){POSITION_BEGINNING, 0}, NONE);
     reads("end", (struct position){POSITION_BEFORE_END, 0}, NONE);
     reads("stored", (struct position){POSITION_STORED, 0}, NONE);
@@ -40,19 +33,17 @@ static void offsets_are_kcats(void **state)
     reads("e@1771063200123", NONE, at_ms(1771063200123));
 }
 
-static void two_options_make_one_range(void **state)
+TEST(two_options_make_one_range)
 {
     struct range r = {0};
-    (void)state;
     assert_int_equal(range_read("s@1000", NOW_MS, &r), 0);
     assert_int_equal(range_read("e@2000", NOW_MS, &r), 0);
     assert_int_equal(r.from.value, 1000);
     assert_int_equal(r.to.value, 2000);
 }
 
-static void times_are_dates_numbers_and_distances(void **state)
+TEST(times_are_dates_numbers_and_distances)
 {
-    (void)state;
     reads("@2026-02-14", at_ms(NOW_MS - 10 * HOUR_MS), NONE);
     reads("@2026-02-14T10:00", at_ms(NOW_MS), NONE);
     reads("@2026-02-14 10:00:01", at_ms(NOW_MS + 1000), NONE);
@@ -64,16 +55,15 @@ static void times_are_dates_numbers_and_distances(void **state)
     reads("@-1h30m", at_ms(NOW_MS - HOUR_MS * 3 / 2), NONE);
 }
 
-static void a_second_time_is_the_end(void **state)
+TEST(a_second_time_is_the_end)
 {
-    (void)state;
     reads("@2026-02-14:1h", at_ms(NOW_MS - 10 * HOUR_MS), at_ms(NOW_MS - 9 * HOUR_MS));
     reads("@2026-02-14T09:00:2026-02-14T10:00", at_ms(NOW_MS - HOUR_MS), at_ms(NOW_MS));
     reads("@-2h:-1h", at_ms(NOW_MS - 2 * HOUR_MS), at_ms(NOW_MS - HOUR_MS));
     reads("@-1h:end", at_ms(NOW_MS - HOUR_MS), (struct position){POSITION_BEFORE_END, 0});
 }
 
-static void other_texts_are_refused(void **state)
+TEST(other_texts_are_refused)
 {
     static const char *const WRONG[] = {"",
                                         " 1",
@@ -94,22 +84,9 @@ static void other_texts_are_refused(void **state)
                                         "@-1h:x",
                                         "@2026-02-14x",
                                         "99999999999999999999"};
-    (void)state;
     for (size_t i = 0; i < sizeof(WRONG) / sizeof(*WRONG); i++) {
         struct range r = {0};
         if (range_read(WRONG[i], NOW_MS, &r) == 0)
             fail_msg("\"%s\" was taken", WRONG[i]);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(offsets_are_kcats),
-        cmocka_unit_test(two_options_make_one_range),
-        cmocka_unit_test(times_are_dates_numbers_and_distances),
-        cmocka_unit_test(a_second_time_is_the_end),
-        cmocka_unit_test(other_texts_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

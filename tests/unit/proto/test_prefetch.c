@@ -1,15 +1,9 @@
 /* Places in memory, as cache lines. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "proto/base/prefetch.h"
+#include "tests/unit/unit.h"
 
-static void a_place_has_each_line_of_its_bytes_and_no_other(void **state)
+TEST(a_place_has_each_line_of_its_bytes_and_no_other)
 {
-    (void)state;
     static _Alignas(CACHE_LINE) char memory[100 * CACHE_LINE];
     uintptr_t first = (uintptr_t)memory;
     assert_int_equal(place_pack(memory, 64), first + 1);
@@ -18,12 +12,4 @@ static void a_place_has_each_line_of_its_bytes_and_no_other(void **state)
     assert_int_equal(place_pack(memory + 70, 128), first + CACHE_LINE + 3);
     assert_int_equal(place_pack(memory, sizeof(memory)), first + 63);
     assert_int_equal(place_pack(NULL, 100), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_place_has_each_line_of_its_bytes_and_no_other),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

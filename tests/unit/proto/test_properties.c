@@ -1,16 +1,11 @@
 /* Properties files are parsed as Java does, in the encodings that editors write. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <errno.h>
 #include <stdlib.h>
 
 #include "proto/base/check.h"
 #include "proto/text/properties.h"
 #include "proto/text/text_file.h"
+#include "tests/unit/unit.h"
 
 /* Returns "line key=value|line key=value|", or the reason why the bytes are not text. */
 static char *read_all(const void *bytes, size_t size)
@@ -41,25 +36,22 @@ static void assert_read(const char *bytes, size_t size, const char *wanted)
 
 #define READS(bytes, wanted) assert_read(bytes, sizeof(bytes) - 1, wanted)
 
-static void key_and_value_are_separated_in_three_ways(void **state)
+TEST(key_and_value_are_separated_in_three_ways)
 {
-    (void)state;
     READS("a=1\nb: 2\nc\t3\n  d = 4\ne\nf=\n", "1 a=1|2 b=2|3 c=3|4 d=4|5 e=|6 f=|");
     READS("a==1\na b=c\nurl=SSL://h:1\n", "1 a==1|2 a=b=c|3 url=SSL://h:1|");
     READS("a\\=b\\ c=d\n", "1 a=b c=d|");
 }
 
-static void comments_and_empty_lines_are_left_out(void **state)
+TEST(comments_and_empty_lines_are_left_out)
 {
-    (void)state;
     READS("# one\n\n   ! two\n\t\na=1 # not a comment\n", "5 a=1 # not a comment|");
     READS("", "");
     READS("#a=1", "");
 }
 
-static void a_line_goes_on_after_a_backslash(void **state)
+TEST(a_line_goes_on_after_a_backslash)
 {
-    (void)state;
     READS("dirs=/a,\\\n   /b\nc=1", "1 dirs=/a,/b|3 c=1|");
     READS("a=1\\\\\nb=2\n", "1 a=1\\|2 b=2|");
     READS("a=1\\\r\n  2\r\nb=3\rc=4", "1 a=12|3 b=3|4 c=4|");
@@ -67,29 +59,26 @@ static void a_line_goes_on_after_a_backslash(void **state)
     READS("a=1\\", "1 a=1|");
 }
 
-static void escapes_are_replaced(void **state)
+TEST(escapes_are_replaced)
 {
-    (void)state;
     READS("rack=row\\ 7\npem=x\\ny\\tz\\:\n", "1 rack=row 7|2 pem=x\ny\tz:|");
     READS("a=\\u00fc\\u20AC\\uD83D\\uDE00", "1 a=\xc3\xbc\xe2\x82\xac\xf0\x9f\x98\x80|");
     READS("a=1\nb=\\u12\n", "1 a=1|2 is wrong");
     READS("a=\\u0000\n", "1 is wrong");
 }
 
-static void an_escaped_value_is_read_as_it_was(void **state)
+TEST(an_escaped_value_is_read_as_it_was)
 {
     struct buffer text = {0};
-    (void)state;
     buffer_printf(&text, "a=");
     properties_escape(&text, "x\\y\n\tz=:");
     assert_read((const char *)text.data, text.size, "1 a=x\\y\n\tz=:|");
     buffer_deinit(&text);
 }
 
-static void each_encoding_gives_the_same(void **state)
+TEST(each_encoding_gives_the_same)
 {
     static const char WANTED[] = "1 a=Z\xc3\xbcrich|";
-    (void)state;
     READS("a=Z\xc3\xbcrich\n", WANTED);
     READS("\xef\xbb\xbf"
           "a=Z\xc3\xbcrich\n",
@@ -102,17 +91,4 @@ static void each_encoding_gives_the_same(void **state)
     READS("a\0=\0Z\0\xfc\0r\0i\0c\0h\0\n\0", WANTED);
     READS("\xff\xfe\0\0a\0\0\0", "it is UTF-32; save it as UTF-8");
     READS("a=1\0b\n", "it is not a text file");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(key_and_value_are_separated_in_three_ways),
-        cmocka_unit_test(comments_and_empty_lines_are_left_out),
-        cmocka_unit_test(a_line_goes_on_after_a_backslash),
-        cmocka_unit_test(escapes_are_replaced),
-        cmocka_unit_test(an_escaped_value_is_read_as_it_was),
-        cmocka_unit_test(each_encoding_gives_the_same),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

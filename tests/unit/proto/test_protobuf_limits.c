@@ -1,12 +1,6 @@
 /* Protobuf schemas and records at their limits. Ordinary ones are in tests/formats. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/formats/schema.h"
+#include "tests/unit/unit.h"
 
 static struct buffer text, out, why;
 
@@ -49,9 +43,8 @@ static void assert_refused(bool accepted, const char *words)
     buffer_clear(&why);
 }
 
-static void deep_schemas_are_refused(void **state)
+TEST(deep_schemas_are_refused)
 {
-    (void)state;
     static const char *const CASES[][2] = {{"", "message M{"},
                                            {"message M{", "optional group G=1{"},
                                            {"option (a)=", "{a:["},
@@ -63,9 +56,8 @@ static void deep_schemas_are_refused(void **state)
     }
 }
 
-static void a_small_schema_that_prints_hugely_is_refused(void **state)
+TEST(a_small_schema_that_prints_hugely_is_refused)
 {
-    (void)state;
     add("syntax='proto3';package ", 1);
     add("p", 1000);
     add(";message M{", 1);
@@ -81,9 +73,8 @@ static void a_small_schema_that_prints_hugely_is_refused(void **state)
     assert_refused(parse(), "when they are written in full");
 }
 
-static void a_schema_of_the_largest_size_works(void **state)
+TEST(a_schema_of_the_largest_size_works)
 {
-    (void)state;
     add("syntax='proto3';message M{", 1);
     add("oneof o#{N# f#=#;}message N#{}", 20000);
     add("}", 1);
@@ -95,9 +86,8 @@ static void a_schema_of_the_largest_size_works(void **state)
     schema_free(s);
 }
 
-static void deep_records_are_refused(void **state)
+TEST(deep_records_are_refused)
 {
-    (void)state;
     add("message M{optional M m=1;}", 1);
     struct schema *s = parse();
     add("\x13", SCHEMA_DEPTH_MAX); /* begins an unknown group */
@@ -112,9 +102,8 @@ static void deep_records_are_refused(void **state)
     schema_free(s);
 }
 
-static void a_small_record_with_huge_json_is_valid_but_not_shown(void **state)
+TEST(a_small_record_with_huge_json_is_valid_but_not_shown)
 {
-    (void)state;
     add("syntax='proto3';message M{repeated M m=1;bool b=2;bool ", 1);
     add("f", 1000);
     add("=3;}", 1);
@@ -124,16 +113,4 @@ static void a_small_record_with_huge_json_is_valid_but_not_shown(void **state)
     add("\x0a\x02\x10\x01", 20000);
     assert_refused(decode(s, &out), "bytes as JSON");
     schema_free(s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(deep_schemas_are_refused),
-        cmocka_unit_test(a_small_schema_that_prints_hugely_is_refused),
-        cmocka_unit_test(a_schema_of_the_largest_size_works),
-        cmocka_unit_test(deep_records_are_refused),
-        cmocka_unit_test(a_small_record_with_huge_json_is_valid_but_not_shown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,10 @@
 /* Batches read in place: against batches written by Kafka's Java client, and against damage. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include <errno.h>
 
 #include "proto/records.h"
+#include "tests/unit/unit.h"
 
 #define BYTES(s)                                                                                   \
     {                                                                                              \
@@ -88,9 +83,8 @@ static void check_java_records(struct slice body)
     assert_int_equal(record_next(&it, &r), 0);
 }
 
-static void reads_what_the_java_client_wrote_in_every_codec(void **state)
+TEST(reads_what_the_java_client_wrote_in_every_codec)
 {
-    (void)state;
     struct buffer scratch = {0};
     for (int codec = CODEC_NONE; codec <= CODEC_ZSTD; codec++) {
         struct slice batch = java_batches[codec], body;
@@ -113,9 +107,8 @@ static void reads_what_the_java_client_wrote_in_every_codec(void **state)
     buffer_deinit(&scratch);
 }
 
-static void builds_the_java_clients_bytes(void **state)
+TEST(builds_the_java_clients_bytes)
 {
-    (void)state;
     static const char headers[] = "\x02h\x02x\x02n\x01";
     struct batch_builder b;
     struct buffer out = {0};
@@ -148,9 +141,8 @@ static void build(struct buffer *out, int codec, int64_t base_offset, const int6
     batch_builder_deinit(&b);
 }
 
-static void stamps_offset_and_epoch_outside_the_crc(void **state)
+TEST(stamps_offset_and_epoch_outside_the_crc)
 {
-    (void)state;
     struct buffer out = {0};
     struct batch_header h;
     build(&out, CODEC_NONE, 0, (int64_t[]){1, 2, 3}, 3);
@@ -163,9 +155,8 @@ static void stamps_offset_and_epoch_outside_the_crc(void **state)
     buffer_deinit(&out);
 }
 
-static void log_append_time_is_every_records_time(void **state)
+TEST(log_append_time_is_every_records_time)
 {
-    (void)state;
     struct buffer out = {0};
     struct batch_header h;
     struct record r;
@@ -187,9 +178,8 @@ static void log_append_time_is_every_records_time(void **state)
     buffer_deinit(&out);
 }
 
-static void iterates_batches_and_stops_at_a_torn_tail(void **state)
+TEST(iterates_batches_and_stops_at_a_torn_tail)
 {
-    (void)state;
     struct buffer out = {0};
     struct slice batch;
     struct batch_header h;
@@ -215,9 +205,8 @@ static void iterates_batches_and_stops_at_a_torn_tail(void **state)
     buffer_deinit(&out);
 }
 
-static void markers_say_type_and_coordinator_epoch(void **state)
+TEST(markers_say_type_and_coordinator_epoch)
 {
-    (void)state;
     struct buffer out = {0};
     struct batch_header h;
     struct control_record marker = {CONTROL_COMMIT, 31}, read;
@@ -234,9 +223,8 @@ static void markers_say_type_and_coordinator_epoch(void **state)
     buffer_deinit(&out);
 }
 
-static void sequence_wraps_to_zero(void **state)
+TEST(sequence_wraps_to_zero)
 {
-    (void)state;
     struct batch_header h = {.base_sequence = INT32_MAX - 1, .last_offset_delta = 3};
     assert_int_equal(batch_last_sequence(&h), 1);
     h.last_offset_delta = 1;
@@ -245,9 +233,8 @@ static void sequence_wraps_to_zero(void **state)
 
 /* Every byte of the body is changed to values that break sizes; nothing may read past the end (the
  * sanitizers watch: the copy is exactly as long as the batch). */
-static void damaged_records_never_read_past_the_batch(void **state)
+TEST(damaged_records_never_read_past_the_batch)
 {
-    (void)state;
     static const uint8_t values[] = {0, 1, 2, 0x7f, 0x80, 0xfe, 0xff};
     struct slice batch = java_batches[CODEC_NONE];
     for (size_t at = BATCH_HEADER_SIZE; at < batch.size; at++) {
@@ -266,9 +253,8 @@ static void damaged_records_never_read_past_the_batch(void **state)
     }
 }
 
-static void varints_longer_than_their_type_are_refused(void **state)
+TEST(varints_longer_than_their_type_are_refused)
 {
-    (void)state;
     struct record r;
     static const uint8_t size[] = {0x8c, 0x80, 0x80, 0x80, 0x80, 0x00, 0, 0, 0, 1, 1, 0};
     struct record_iter it = record_iter(slice_of(size, sizeof(size)));
@@ -284,9 +270,8 @@ static void varints_longer_than_their_type_are_refused(void **state)
     assert_true(r.timestamp_delta == INT64_MIN);
 }
 
-static void header_count_larger_than_its_bytes_is_refused(void **state)
+TEST(header_count_larger_than_its_bytes_is_refused)
 {
-    (void)state;
     struct record r;
     static const uint8_t many[] = {0x14, 0, 0, 0, 1, 1, 0xfe, 0xff, 0xff, 0xff, 0x0f};
     struct record_iter it = record_iter(slice_of(many, sizeof(many)));
@@ -297,21 +282,4 @@ static void header_count_larger_than_its_bytes_is_refused(void **state)
     static const uint8_t null_key[] = {0x10, 0, 0, 0, 1, 1, 2, 1, 1};
     it = record_iter(slice_of(null_key, sizeof(null_key)));
     assert_int_equal(record_next(&it, &r), -EBADMSG);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(reads_what_the_java_client_wrote_in_every_codec),
-        cmocka_unit_test(builds_the_java_clients_bytes),
-        cmocka_unit_test(stamps_offset_and_epoch_outside_the_crc),
-        cmocka_unit_test(log_append_time_is_every_records_time),
-        cmocka_unit_test(iterates_batches_and_stops_at_a_torn_tail),
-        cmocka_unit_test(markers_say_type_and_coordinator_epoch),
-        cmocka_unit_test(sequence_wraps_to_zero),
-        cmocka_unit_test(damaged_records_never_read_past_the_batch),
-        cmocka_unit_test(varints_longer_than_their_type_are_refused),
-        cmocka_unit_test(header_count_larger_than_its_bytes_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,9 @@
 /* Old messages that are cut or damaged. tests/cluster/mirror/test_old_kafka.py has Kafka's own. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <zlib.h>
 
 #include "proto/records_old.h"
 #include "proto/wire.h"
+#include "tests/unit/unit.h"
 
 #define HEAD_SIZE 34 /* of format 1, with a null key */
 
@@ -42,10 +36,9 @@ static int64_t wrapped_base(struct slice inner, int64_t offset)
     return converted ? h.base_offset : -1;
 }
 
-static void leaves_out_a_message_that_the_fetch_has_cut(void **state)
+TEST(leaves_out_a_message_that_the_fetch_has_cut)
 {
     struct buffer in = {0}, first = {0}, out = {0};
-    (void)state;
     message_append(&in, 7, CODEC_NONE, SLICE("one"));
     records_convert(buffer_slice(&in), true, &first);
     message_append(&in, 8, CODEC_NONE, SLICE("two"));
@@ -60,10 +53,9 @@ static void leaves_out_a_message_that_the_fetch_has_cut(void **state)
     buffer_deinit(&out);
 }
 
-static void converts_nothing_of_a_damaged_message(void **state)
+TEST(converts_nothing_of_a_damaged_message)
 {
     struct buffer inner = {0};
-    (void)state;
     message_append(&inner, 1, CODEC_NONE, SLICE("one"));
     message_append(&inner, 4, CODEC_NONE, SLICE("two"));
     assert_int_equal(wrapped_base(buffer_slice(&inner), 104), 101);
@@ -75,13 +67,4 @@ static void converts_nothing_of_a_damaged_message(void **state)
         inner.data[at] ^= 0x80;
     }
     buffer_deinit(&inner);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(leaves_out_a_message_that_the_fetch_has_cut),
-        cmocka_unit_test(converts_nothing_of_a_damaged_message),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

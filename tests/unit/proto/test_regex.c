@@ -1,15 +1,10 @@
 /* Regular expressions: RE2's from clients in bounded time, and Java's or POSIX's from people. */
 #include <regex.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "proto/base/clock.h"
 #include "proto/text/regex.h"
+#include "tests/unit/unit.h"
 
 static int matches(const char *pattern, const char *name)
 {
@@ -22,9 +17,8 @@ static int matches(const char *pattern, const char *name)
     return found;
 }
 
-static void the_whole_name_must_match(void **state)
+TEST(the_whole_name_must_match)
 {
-    (void)state;
     static const struct {
         const char *pattern, *name;
         bool match;
@@ -69,9 +63,8 @@ static void the_whole_name_must_match(void **state)
     }
 }
 
-static void what_re2_has_not_is_refused(void **state)
+TEST(what_re2_has_not_is_refused)
 {
-    (void)state;
     static const char *const WRONG[] = {
         "(",
         ")",
@@ -129,9 +122,8 @@ static void what_re2_has_not_is_refused(void **state)
     assert_int_equal(matches(large, "a"), -1);
 }
 
-static void no_expression_takes_for_ever(void **state)
+TEST(no_expression_takes_for_ever)
 {
-    (void)state;
     static const char *const SLOW[] = {"(a*)*b",    "(a|a)*b",          "(a+)+b",
                                        "(a|aa)+b",  "(.*)*(.*)*b",      "(a?){250}a{250}",
                                        "((a*)*)*b", "(x+x+)+y|(a*a*)*c"};
@@ -145,9 +137,8 @@ static void no_expression_takes_for_ever(void **state)
     }
 }
 
-static void posix_forms_mean_what_the_c_library_takes_them_for(void **state)
+TEST(posix_forms_mean_what_the_c_library_takes_them_for)
 {
-    (void)state;
     static const char *const PATTERNS[] = {
         "a{,2}",       "a.**",        "a+*b",    "a?*b",      "a{1}{2}",  "a(a|[b]){2}*",
         "[ab]{,1}{2}", "\\<ab\\>",    "a[._.]b", "a[[.-.]]b", "[[=a=]]b", "[[:upper:]_]+",
@@ -174,9 +165,8 @@ static void posix_forms_mean_what_the_c_library_takes_them_for(void **state)
     }
 }
 
-static void alternatives_are_parted_only_where_that_keeps_their_meaning(void **state)
+TEST(alternatives_are_parted_only_where_that_keeps_their_meaning)
 {
-    (void)state;
     static const char *const CASES[][2] = {{"a|b\\.c|", "a;b\\.c;;"},
                                            {"a|(?i)b|c", "a;(?i)b|c;"},
                                            {"[|]", "[|];"},
@@ -190,16 +180,4 @@ static void alternatives_are_parted_only_where_that_keeps_their_meaning(void **s
         assert_true(slice_equals_text(buffer_slice(&b), CASES[i][1]));
         buffer_deinit(&b);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_whole_name_must_match),
-        cmocka_unit_test(what_re2_has_not_is_refused),
-        cmocka_unit_test(posix_forms_mean_what_the_c_library_takes_them_for),
-        cmocka_unit_test(alternatives_are_parted_only_where_that_keeps_their_meaning),
-        cmocka_unit_test(no_expression_takes_for_ever),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

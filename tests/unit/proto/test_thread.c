@@ -1,11 +1,6 @@
 /* Starting threads. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "proto/base/thread.h"
+#include "tests/unit/unit.h"
 
 static void measure_stack(void *bytes)
 {
@@ -15,9 +10,8 @@ static void measure_stack(void *bytes)
     pthread_attr_destroy(&attributes);
 }
 
-static void stack_does_not_depend_on_the_default(void **state)
+TEST(stack_does_not_depend_on_the_default)
 {
-    (void)state;
     pthread_attr_t small;
     assert_int_equal(pthread_attr_init(&small), 0);
     assert_int_equal(pthread_attr_setstacksize(&small, 256 << 10), 0);
@@ -29,12 +23,4 @@ static void stack_does_not_depend_on_the_default(void **state)
     assert_int_equal(thread_start(&thread, &BACKGROUND, "measure", measure_stack, &bytes), 0);
     assert_int_equal(pthread_join(thread, NULL), 0);
     assert_in_range(bytes, 7 << 20, 16 << 20);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(stack_does_not_depend_on_the_default),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,7 @@
 /* A node keeps the last error of each subject, and shows those that last. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/base/logging.h"
 #include "proto/base/troubles.h"
+#include "tests/unit/unit.h"
 
 static struct troubles *t;
 static struct trouble_list seen;
@@ -56,9 +50,10 @@ static bool is_node_3(const void *arg, int32_t peer)
     return peer == 3;
 }
 
-static void a_lasting_trouble_is_logged_once_and_has_the_last_error(void **state)
+#define KIT_TEST(name) TEST_WITH(name, begin, end)
+
+KIT_TEST(a_lasting_trouble_is_logged_once_and_has_the_last_error)
 {
-    (void)state;
     troubles_note(t, TROUBLE_BROKER_PORT, 2, "b:1", "first");
     time_ms = TROUBLE_LASTS_MS;
     assert_int_equal(shown(), 0); /* one failure does not last */
@@ -74,9 +69,8 @@ static void a_lasting_trouble_is_logged_once_and_has_the_last_error(void **state
     assert_int_equal(lines, 2);
 }
 
-static void failures_between_successes_are_not_told(void **state)
+KIT_TEST(failures_between_successes_are_not_told)
 {
-    (void)state;
     for (; time_ms < 5 * TROUBLE_LASTS_MS; time_ms += 500) {
         troubles_note(t, TROUBLE_LOOKUP, -1, "b", "no");
         troubles_clear(t, TROUBLE_LOOKUP, -1, "b");
@@ -85,9 +79,8 @@ static void failures_between_successes_are_not_told(void **state)
     assert_int_equal(lines, 0);
 }
 
-static void nodes_that_left_and_old_failures_are_forgotten(void **state)
+KIT_TEST(nodes_that_left_and_old_failures_are_forgotten)
 {
-    (void)state;
     troubles_set(t, TROUBLE_FOLDER, -1, "/a", "full");
     troubles_set(t, TROUBLE_FETCH, 3, "c:1", "no");
     troubles_note(t, TROUBLE_FETCH, 2, "b:1", "no");
@@ -101,9 +94,8 @@ static void nodes_that_left_and_old_failures_are_forgotten(void **state)
     assert_string_equal(seen.all.items[0].where, "/a");
 }
 
-static void a_full_table_has_room_for_a_folder(void **state)
+KIT_TEST(a_full_table_has_room_for_a_folder)
 {
-    (void)state;
     for (int peer = 0; peer < 2 * TROUBLES_MAX; peer++)
         troubles_set(t, TROUBLE_FETCH, peer, "b:1", "no");
     troubles_set(t, TROUBLE_FOLDER, -1, "/a", "full");
@@ -111,11 +103,10 @@ static void a_full_table_has_room_for_a_folder(void **state)
     assert_string_equal(seen.all.items[TROUBLES_MAX - 1].where, "/a");
 }
 
-static void what_others_tell_is_replaced_bounded_and_forgotten(void **state)
+KIT_TEST(what_others_tell_is_replaced_bounded_and_forgotten)
 {
     struct trouble one = {.kind = TROUBLE_FETCH, .node = 2, .peer = 9};
     struct trouble_list told = {{&one, 1, 1}}, nothing = {0};
-    (void)state;
     troubles_hear(t, 2, &told, 100);
     troubles_hear(t, 2, &told, 100);
     troubles_hear(t, 3, &told, 100); /* a node speaks only for itself */
@@ -130,18 +121,4 @@ static void what_others_tell_is_replaced_bounded_and_forgotten(void **state)
     time_ms += 100;
     assert_int_equal(shown(), 1);
     assert_int_equal(lines, 0);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_lasting_trouble_is_logged_once_and_has_the_last_error),
-        TEST(failures_between_successes_are_not_told),
-        TEST(nodes_that_left_and_old_failures_are_forgotten),
-        TEST(what_others_tell_is_replaced_bounded_and_forgotten),
-        TEST(a_full_table_has_room_for_a_folder),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

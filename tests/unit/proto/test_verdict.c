@@ -1,12 +1,6 @@
 /* When a node may speak for the cluster, and what it says if it may not. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/verdict.h"
+#include "tests/unit/unit.h"
 
 /* One letter for each node from 1 on: V is a voter and broker, B only a broker, and C a voter that
  * is no broker or is fenced. In lower case the node is silent. Node 1 speaks. */
@@ -22,9 +16,8 @@ static struct verdict judged(const char *nodes, int32_t controller, enum verdict
     return verdict_of((struct verdict_facts){1, controller, lease, roll, count});
 }
 
-static void a_lost_majority_outweighs_a_controller_and_a_lease(void **unused)
+TEST(a_lost_majority_outweighs_a_controller_and_a_lease)
 {
-    (void)unused;
     for (int32_t controller = -1; controller <= 3; controller++) {
         struct verdict v = judged("Vvv", controller, VERDICT_LEASE_HELD);
         assert_string_equal(v.text, "node 1 has lost the majority: it reaches 1 of 3 voters, and "
@@ -35,18 +28,16 @@ static void a_lost_majority_outweighs_a_controller_and_a_lease(void **unused)
     }
 }
 
-static void only_voters_make_a_majority_and_half_is_none(void **unused)
+TEST(only_voters_make_a_majority_and_half_is_none)
 {
-    (void)unused;
     assert_int_equal(judged("VvcBB", 1, VERDICT_LEASE_HELD).kind, VERDICT_NO_MAJORITY);
     assert_int_equal(judged("VVvv", 1, VERDICT_LEASE_HELD).kind, VERDICT_NO_MAJORITY);
     assert_int_equal(judged("VVc", 1, VERDICT_LEASE_HELD).kind, VERDICT_CURRENT);
     assert_int_equal(judged("V", 1, VERDICT_LEASE_HELD).kind, VERDICT_CURRENT);
 }
 
-static void a_failure_that_the_controller_has_not_noticed_is_named(void **unused)
+TEST(a_failure_that_the_controller_has_not_noticed_is_named)
 {
-    (void)unused;
     struct verdict v = judged("VVv", 2, VERDICT_LEASE_HELD);
     assert_string_equal(v.text, "broker 3 does not answer node 1");
     assert_int_equal(v.controller, 2);
@@ -55,9 +46,8 @@ static void a_failure_that_the_controller_has_not_noticed_is_named(void **unused
     assert_int_equal(judged("VVv", 3, VERDICT_LEASE_HELD).kind, VERDICT_NO_CONTROLLER);
 }
 
-static void without_a_roll_call_and_a_controller_no_other_node_is_up(void **unused)
+TEST(without_a_roll_call_and_a_controller_no_other_node_is_up)
 {
-    (void)unused;
     struct verdict v = judged("", -1, VERDICT_LEASE_HELD);
     assert_string_equal(v.text, "node 1 knows no controller, so its metadata may be old");
     assert_null(verdict_doubt(&v, 1));
@@ -68,24 +58,11 @@ static void without_a_roll_call_and_a_controller_no_other_node_is_up(void **unus
     assert_null(verdict_doubt(&v, 2));
 }
 
-static void a_broker_stays_ready_during_an_election(void **unused)
+TEST(a_broker_stays_ready_during_an_election)
 {
-    (void)unused;
     assert_true(judged("", -1, VERDICT_LEASE_HELD).ready);
     assert_false(judged("", 2, VERDICT_LEASE_LOST).ready);
     assert_false(judged("", 2, VERDICT_LEASE_FENCED).ready);
     assert_true(judged("", 2, VERDICT_LEASE_NONE).ready);
     assert_false(judged("", -1, VERDICT_LEASE_NONE).ready);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_lost_majority_outweighs_a_controller_and_a_lease),
-        cmocka_unit_test(only_voters_make_a_majority_and_half_is_none),
-        cmocka_unit_test(a_failure_that_the_controller_has_not_noticed_is_named),
-        cmocka_unit_test(without_a_roll_call_and_a_controller_no_other_node_is_up),
-        cmocka_unit_test(a_broker_stays_ready_during_an_election),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,9 @@
 /* The reader and the writer by themselves. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "proto/errors.h"
 #include "proto/wire.h"
+#include "tests/unit/unit.h"
 
 static struct buffer out;
 static struct wire_writer w;
@@ -41,9 +36,10 @@ static void read_bytes(const uint8_t *bytes, size_t size)
 
 #define READ(...) read_bytes((const uint8_t[]){__VA_ARGS__}, sizeof((const uint8_t[]){__VA_ARGS__}))
 
-static void integers_are_big_endian(void **state)
+#define WIRE_TEST(name) TEST_WITH(name, begin, end)
+
+WIRE_TEST(integers_are_big_endian)
 {
-    (void)state;
     wire_put_i16(&w, 0x0102);
     wire_put_i32(&w, -2);
     wire_put_i64(&w, 0x0102030405060708);
@@ -67,9 +63,8 @@ static void integers_are_big_endian(void **state)
     assert_int_equal(r.err, 0);
 }
 
-static void varints_keep_every_value(void **state)
+WIRE_TEST(varints_keep_every_value)
 {
-    (void)state;
     static const uint32_t values[] = {0, 1, 127, 128, 16383, 16384, INT32_MAX, UINT32_MAX};
     for (size_t i = 0; i < ARRAY_COUNT(values); i++) {
         buffer_clear(&out);
@@ -80,18 +75,16 @@ static void varints_keep_every_value(void **state)
     }
 }
 
-static void varints_have_known_bytes(void **state)
+WIRE_TEST(varints_have_known_bytes)
 {
-    (void)state;
     READ(0xac, 0x02);
     assert_int_equal(wire_get_uvarint(&r), 300);
     READ(0xff, 0xff, 0xff, 0xff, 0x0f);
     assert_int_equal(wire_get_uvarint(&r), UINT32_MAX);
 }
 
-static void overlong_and_cut_varints_are_refused(void **state)
+WIRE_TEST(overlong_and_cut_varints_are_refused)
 {
-    (void)state;
     READ(0xff, 0xff, 0xff, 0xff, 0x1f);
     wire_get_uvarint(&r);
     assert_int_equal(r.err, -EBADMSG);
@@ -103,9 +96,8 @@ static void overlong_and_cut_varints_are_refused(void **state)
     assert_int_equal(r.err, -EBADMSG);
 }
 
-static void failed_reader_stays_failed(void **state)
+WIRE_TEST(failed_reader_stays_failed)
 {
-    (void)state;
     READ(1, 2, 3, 4, 5);
     assert_true(wire_get_i64(&r) == 0);
     assert_int_equal(r.err, -EBADMSG);
@@ -115,9 +107,8 @@ static void failed_reader_stays_failed(void **state)
     assert_int_equal(r.err, -EBADMSG);
 }
 
-static void strings_tell_null_from_empty(void **state)
+WIRE_TEST(strings_tell_null_from_empty)
 {
-    (void)state;
     for (int flexible = 0; flexible <= 1; flexible++) {
         buffer_clear(&out);
         wire_put_string(&w, flexible, true, SLICE_NULL);
@@ -134,9 +125,8 @@ static void strings_tell_null_from_empty(void **state)
     }
 }
 
-static void string_that_is_not_utf_8_is_mended(void **state)
+WIRE_TEST(string_that_is_not_utf_8_is_mended)
 {
-    (void)state;
     static const struct {
         const char *sent, *got;
     } CASES[] = {
@@ -160,9 +150,8 @@ static void string_that_is_not_utf_8_is_mended(void **state)
     }
 }
 
-static void bad_lengths_are_refused(void **state)
+WIRE_TEST(bad_lengths_are_refused)
 {
-    (void)state;
     READ(0xff, 0xff);
     wire_get_string(&r, false, false); /* null */
     assert_int_equal(r.err, -EBADMSG);
@@ -185,9 +174,8 @@ static void bad_lengths_are_refused(void **state)
     assert_int_equal(r.err, -EBADMSG);
 }
 
-static void too_long_a_string_is_cut(void **state)
+WIRE_TEST(too_long_a_string_is_cut)
 {
-    (void)state;
     char *text = mem_zalloc(40000);
     wire_put_string(&w, false, false, slice_of(text, 40000));
     free(text);
@@ -196,9 +184,8 @@ static void too_long_a_string_is_cut(void **state)
     assert_int_equal(wire_remaining(&r), 0);
 }
 
-static void array_count_is_bounded_by_what_could_follow(void **state)
+WIRE_TEST(array_count_is_bounded_by_what_could_follow)
 {
-    (void)state;
     struct wire_item item = {.wire_size_min = 4, .memory_size = 8};
     struct arena arena;
     arena_init(&arena, 1000);
@@ -214,9 +201,8 @@ static void array_count_is_bounded_by_what_could_follow(void **state)
     arena_deinit(&arena);
 }
 
-static void tag_counts_are_bounded(void **state)
+WIRE_TEST(tag_counts_are_bounded)
 {
-    (void)state;
     READ(3, 0, 0, 0, 0, 0);
     wire_skip_tags(&r);
     assert_int_equal(r.err, -EBADMSG);
@@ -228,9 +214,8 @@ static void tag_counts_are_bounded(void **state)
     assert_int_equal(r.err, -EBADMSG);
 }
 
-static void tag_sizes_are_written_before_the_value(void **state)
+WIRE_TEST(tag_sizes_are_written_before_the_value)
 {
-    (void)state;
     char value[200] = {0};
     size_t mark = wire_tag_begin(&w, 5);
     wire_put_bytes(&w, true, true, slice_of(value, sizeof(value)));
@@ -243,9 +228,8 @@ static void tag_sizes_are_written_before_the_value(void **state)
     assert_int_equal(out.data[out.size - 1], 0);
 }
 
-static void error_codes_are_dense_and_named(void **state)
+WIRE_TEST(error_codes_are_dense_and_named)
 {
-    (void)state;
     for (int16_t code = -1; code <= ERR_CONTROLLER_ID_NOT_REGISTERED; code++)
         assert_string_not_equal(error_name(code), "UNLISTED");
     assert_string_equal(error_name(-2), "UNLISTED");
@@ -255,9 +239,8 @@ static void error_codes_are_dense_and_named(void **state)
     assert_false(error_is_retriable(ERR_NONE) || error_is_retriable(10));
 }
 
-static void what_passes_the_bound_takes_no_memory(void **state)
+WIRE_TEST(what_passes_the_bound_takes_no_memory)
 {
-    (void)state;
     w.size_max = 10000;
     for (int i = 0; i < 1000; i++) {
         size_t tag = wire_tag_begin(&w, 1);
@@ -268,27 +251,4 @@ static void what_passes_the_bound_takes_no_memory(void **state)
     }
     assert_true(w.overflow);
     assert_true(out.capacity <= 2 * w.size_max);
-}
-
-#define WIRE_TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WIRE_TEST(integers_are_big_endian),
-        WIRE_TEST(varints_keep_every_value),
-        WIRE_TEST(varints_have_known_bytes),
-        WIRE_TEST(overlong_and_cut_varints_are_refused),
-        WIRE_TEST(failed_reader_stays_failed),
-        WIRE_TEST(strings_tell_null_from_empty),
-        WIRE_TEST(string_that_is_not_utf_8_is_mended),
-        WIRE_TEST(bad_lengths_are_refused),
-        WIRE_TEST(too_long_a_string_is_cut),
-        WIRE_TEST(array_count_is_bounded_by_what_could_follow),
-        WIRE_TEST(tag_counts_are_bounded),
-        WIRE_TEST(tag_sizes_are_written_before_the_value),
-        WIRE_TEST(error_codes_are_dense_and_named),
-        WIRE_TEST(what_passes_the_bound_takes_no_memory),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

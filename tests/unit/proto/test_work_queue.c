@@ -1,15 +1,9 @@
 /* Which thread runs a job, and when. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <string.h>
 
 #include "proto/base/thread.h"
 #include "proto/base/work_queue.h"
+#include "tests/unit/unit.h"
 
 static char noted[16];
 static sem_t entered, released;
@@ -35,9 +29,8 @@ static void hang(void *arg)
     sem_wait(&released);
 }
 
-static void urgent_jobs_run_first_and_each_kind_in_its_order(void **state)
+TEST(urgent_jobs_run_first_and_each_kind_in_its_order)
 {
-    (void)state;
     struct work_queue *q = begin(1);
     work_queue_run(q, hang, NULL);
     sem_wait(&entered);
@@ -51,9 +44,8 @@ static void urgent_jobs_run_first_and_each_kind_in_its_order(void **state)
     assert_string_equal(noted, "abcd");
 }
 
-static void a_folder_whose_threads_all_hang_holds_up_no_other(void **state)
+TEST(a_folder_whose_threads_all_hang_holds_up_no_other)
 {
-    (void)state;
     struct work_queue *q = begin(3);
     assert_ptr_equal(work_queue_for(q, -1), q);
     for (int dir = 1; dir >= -1; dir--) {
@@ -71,9 +63,8 @@ static void a_folder_whose_threads_all_hang_holds_up_no_other(void **state)
     work_queue_free(q);
 }
 
-static void no_job_is_lost_after_the_stop_or_without_a_thread(void **state)
+TEST(no_job_is_lost_after_the_stop_or_without_a_thread)
 {
-    (void)state;
     for (int threads = 0; threads < 2; threads++) {
         struct work_queue *q = begin(threads);
         if (threads > 0)
@@ -86,14 +77,4 @@ static void no_job_is_lost_after_the_stop_or_without_a_thread(void **state)
         work_queue_free(q);
         assert_string_equal(noted, "abc");
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(urgent_jobs_run_first_and_each_kind_in_its_order),
-        cmocka_unit_test(a_folder_whose_threads_all_hang_holds_up_no_other),
-        cmocka_unit_test(no_job_is_lost_after_the_stop_or_without_a_thread),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -169,7 +169,7 @@ static inline int fail_once_setup(void **state)
 }
 
 /* For the tests of one log. */
-#define FAIL_ONCE_TEST(name) cmocka_unit_test_setup_teardown(name, fail_once_setup, folder_teardown)
+#define FAIL_ONCE_TEST(name) TEST_WITH(name, fail_once_setup, folder_teardown)
 
 /* Empties the folder for the next round. */
 static inline void fail_once_begin(void)

@@ -198,7 +198,7 @@ static int replicas_teardown(void **state)
     return rmdir(test_folder);
 }
 
-#define REPLICAS_TEST(name) cmocka_unit_test_setup_teardown(name, replicas_setup, replicas_teardown)
+#define REPLICAS_TEST(name) TEST_WITH(name, replicas_setup, replicas_teardown)
 
 static const struct uuid topic_t = {{7}};
 

@@ -41,9 +41,8 @@ static void fill(struct replicas *rs)
     replica_unref(r);
 }
 
-static void a_clean_stop_keeps_the_high_watermark(void **state)
+REPLICAS_TEST(a_clean_stop_keeps_the_high_watermark)
 {
-    (void)state;
     char text[4096];
     struct replicas *rs = replicas_start();
     fill(rs);
@@ -63,9 +62,8 @@ static void a_clean_stop_keeps_the_high_watermark(void **state)
     replicas_close(rs);
 }
 
-static void checkpoints_are_written_while_it_runs(void **state)
+REPLICAS_TEST(checkpoints_are_written_while_it_runs)
 {
-    (void)state;
     char text[4096] = "";
     struct replicas *rs = replicas_start();
     fill(rs);
@@ -80,9 +78,8 @@ static void checkpoints_are_written_while_it_runs(void **state)
     replicas_close(rs);
 }
 
-static void a_high_watermark_above_the_log_is_cut_to_it(void **state)
+REPLICAS_TEST(a_high_watermark_above_the_log_is_cut_to_it)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     fill(rs);
     replicas_close(rs);
@@ -94,9 +91,8 @@ static void a_high_watermark_above_the_log_is_cut_to_it(void **state)
     replicas_close(rs);
 }
 
-static void a_wrong_log_start_in_the_checkpoint_deletes_nothing(void **state)
+REPLICAS_TEST(a_wrong_log_start_in_the_checkpoint_deletes_nothing)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     fill(rs);
     replicas_close(rs);
@@ -108,9 +104,8 @@ static void a_wrong_log_start_in_the_checkpoint_deletes_nothing(void **state)
     replicas_close(rs);
 }
 
-static void a_lost_or_damaged_checkpoint_means_zero(void **state)
+REPLICAS_TEST(a_lost_or_damaged_checkpoint_means_zero)
 {
-    (void)state;
     static const char *const texts[] = {"",
                                         "0",
                                         "0\n1\n",
@@ -142,9 +137,8 @@ static int open_but_for_recovery_points(void *arg, const char *path, enum fs_ope
     return gate_open(arg, path, mode, file);
 }
 
-static void a_checkpoint_that_cannot_be_read_now_is_not_taken_for_none(void **state)
+REPLICAS_TEST(a_checkpoint_that_cannot_be_read_now_is_not_taken_for_none)
 {
-    (void)state;
     char text[4096];
     struct replicas *rs = replicas_start();
     fill(rs);
@@ -161,9 +155,8 @@ static void a_checkpoint_that_cannot_be_read_now_is_not_taken_for_none(void **st
 }
 
 /* What could not be flushed has to be recovered: no marker then. */
-static void a_stop_that_could_not_flush_is_not_clean(void **state)
+REPLICAS_TEST(a_stop_that_could_not_flush_is_not_clean)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
     pthread_mutex_lock(&gate.lock);
@@ -176,9 +169,8 @@ static void a_stop_that_could_not_flush_is_not_clean(void **state)
     assert_false(exists(".kafka_cleanshutdown"));
 }
 
-static void the_marker_names_the_broker_epoch(void **state)
+REPLICAS_TEST(the_marker_names_the_broker_epoch)
 {
-    (void)state;
     char text[4096];
     struct replicas *rs = replicas_start();
     fill(rs);
@@ -197,9 +189,8 @@ static void the_marker_names_the_broker_epoch(void **state)
 
 /* If the response to a registration is lost and the process stops, it knows only its incarnation
  * id, not its broker epoch. */
-static void the_marker_names_the_process_that_closed_the_data(void **state)
+REPLICAS_TEST(the_marker_names_the_process_that_closed_the_data)
 {
-    (void)state;
     struct uuid first = {{1}}, second = {{2}};
     struct replicas *rs = replicas_start_as(first);
     fill(rs);
@@ -264,9 +255,8 @@ static void acknowledge(struct replicas *rs, struct replica *r, int records)
 }
 
 /* The process crashes in the middle of a write, before the checkpoints are written again. */
-static void what_was_noted_of_a_log_does_not_count_for_the_next_one(void **state)
+REPLICAS_TEST(what_was_noted_of_a_log_does_not_count_for_the_next_one)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = begin_alone(rs, 1 << 20);
     acknowledge(rs, r, 10);
@@ -301,9 +291,8 @@ static struct replicas *ten_segments(void)
     return rs;
 }
 
-static void what_was_written_after_a_truncation_is_missed_as_well(void **state)
+REPLICAS_TEST(what_was_written_after_a_truncation_is_missed_as_well)
 {
-    (void)state;
     char path[600];
     struct replicas *rs = replicas_start();
     fill(rs);
@@ -326,9 +315,8 @@ static void what_was_written_after_a_truncation_is_missed_as_well(void **state)
     replicas_close(rs);
 }
 
-static void a_log_without_its_first_segment_is_damaged(void **state)
+REPLICAS_TEST(a_log_without_its_first_segment_is_damaged)
 {
-    (void)state;
     char path[600];
     replicas_close(ten_segments());
     snprintf(path, sizeof(path), "%s/t-0/00000000000000000000.log", test_folder);
@@ -343,9 +331,8 @@ static void a_log_without_its_first_segment_is_damaged(void **state)
 }
 
 /* An earlier version does not record the first segment's offset, and may have deleted segments. */
-static void what_an_earlier_version_wrote_misses_no_segment(void **state)
+REPLICAS_TEST(what_an_earlier_version_wrote_misses_no_segment)
 {
-    (void)state;
     char command[300];
     replicas_close(ten_segments());
     snprintf(command, sizeof(command),
@@ -362,9 +349,8 @@ static void what_an_earlier_version_wrote_misses_no_segment(void **state)
 
 /* The process crashes while the segment's files still exist and the checkpoints are older than the
  * deletion. It may crash again before they are written. */
-static void a_first_segment_that_was_deleted_is_not_missed(void **state)
+REPLICAS_TEST(a_first_segment_that_was_deleted_is_not_missed)
 {
-    (void)state;
     replicas_close(ten_segments());
     checkpoint_ms = 3600000;
     struct replicas *rs = replicas_start();
@@ -386,9 +372,8 @@ static void a_first_segment_that_was_deleted_is_not_missed(void **state)
 
 /* A topic has ten deleted records. It is deleted and created again, and gets three records. Then
  * the process crashes before the checkpoints are written again. */
-static void a_new_topic_begins_where_it_began_not_where_its_predecessor_ended(void **state)
+REPLICAS_TEST(a_new_topic_begins_where_it_began_not_where_its_predecessor_ended)
 {
-    (void)state;
     static const struct uuid other = {{8}};
     struct partition_state alone = {.leader = ME, .replicas = {ME}, .isr = {ME}};
     alone.replicas_count = alone.isr_count = 1;
@@ -431,26 +416,4 @@ static void a_new_topic_begins_where_it_began_not_where_its_predecessor_ended(vo
     mutex_unlock(&r->lock);
     replica_unref(r);
     replicas_close(rs);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        REPLICAS_TEST(a_clean_stop_keeps_the_high_watermark),
-        REPLICAS_TEST(the_marker_names_the_broker_epoch),
-        REPLICAS_TEST(the_marker_names_the_process_that_closed_the_data),
-        REPLICAS_TEST(checkpoints_are_written_while_it_runs),
-        REPLICAS_TEST(a_high_watermark_above_the_log_is_cut_to_it),
-        REPLICAS_TEST(a_wrong_log_start_in_the_checkpoint_deletes_nothing),
-        REPLICAS_TEST(a_lost_or_damaged_checkpoint_means_zero),
-        REPLICAS_TEST(a_checkpoint_that_cannot_be_read_now_is_not_taken_for_none),
-        REPLICAS_TEST(a_stop_that_could_not_flush_is_not_clean),
-        REPLICAS_TEST(what_was_noted_of_a_log_does_not_count_for_the_next_one),
-        REPLICAS_TEST(what_was_written_after_a_truncation_is_missed_as_well),
-        REPLICAS_TEST(a_log_without_its_first_segment_is_damaged),
-        REPLICAS_TEST(what_an_earlier_version_wrote_misses_no_segment),
-        REPLICAS_TEST(a_first_segment_that_was_deleted_is_not_missed),
-        REPLICAS_TEST(a_new_topic_begins_where_it_began_not_where_its_predecessor_ended),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

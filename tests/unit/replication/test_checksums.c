@@ -79,9 +79,8 @@ static int64_t sum(bool newest, int64_t from, int64_t to)
     return out.checksum;
 }
 
-static void a_lost_abort_changes_the_checksum_at_its_records(void **state)
+REPLICAS_TEST(a_lost_abort_changes_the_checksum_at_its_records)
 {
-    (void)state;
     for (int newest = 0; newest <= 1; newest++) {
         begin();
         int64_t before = sum(newest, 10, 20), at = sum(newest, 20, 21);
@@ -103,9 +102,8 @@ static bool may_compact(void)
     return may;
 }
 
-static void compaction_waits_and_memory_is_bounded(void **state)
+REPLICAS_TEST(compaction_waits_and_memory_is_bounded)
 {
-    (void)state;
     begin();
     AWAIT(may_compact());
     for (uint8_t id = 0; id < CHECKSUMS_JOBS_MAX; id++)
@@ -122,9 +120,8 @@ static void compaction_waits_and_memory_is_bounded(void **state)
     end();
 }
 
-static void questions_that_make_no_sense_are_refused(void **state)
+REPLICAS_TEST(questions_that_make_no_sense_are_refused)
 {
-    (void)state;
     static const int64_t cases[][3] = {
         {7, 0, 1}, {COMPARISON_SUM, -1, 1}, {COMPARISON_SUM, 5, 5}, {COMPARISON_SUM, 0, END + 1}};
     begin();
@@ -132,14 +129,4 @@ static void questions_that_make_no_sense_are_refused(void **state)
         assert_int_equal(ask(1, (int8_t)cases[i][0], false, cases[i][1], cases[i][2]).error_code,
                          ERR_INVALID_REQUEST);
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        REPLICAS_TEST(a_lost_abort_changes_the_checksum_at_its_records),
-        REPLICAS_TEST(compaction_waits_and_memory_is_bounded),
-        REPLICAS_TEST(questions_that_make_no_sense_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

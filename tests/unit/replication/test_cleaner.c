@@ -135,9 +135,8 @@ static bool is_clean_soon(struct replica *r)
     return is_clean(r);
 }
 
-static void dirty_logs_are_compacted_while_they_grow(void **state)
+REPLICAS_TEST(dirty_logs_are_compacted_while_they_grow)
 {
-    (void)state;
     struct replicas *rs = start_with_cleaner();
     struct replica *r = lead_compacted(rs, 0, true), *other = lead_compacted(rs, 1, false);
     for (int i = 0; i < UPDATES; i++) {
@@ -169,9 +168,8 @@ static bool is_compacting(struct replica *r)
 }
 
 /* At this rate a round would take days, and with this backoff it would begin in an hour. */
-static void other_settings_count_at_once(void **state)
+REPLICAS_TEST(other_settings_count_at_once)
 {
-    (void)state;
     struct cleaner_options slow = EAGER;
     slow.bytes_per_second = 1;
     slow.backoff_ms = 3600000;
@@ -193,9 +191,8 @@ static void other_settings_count_at_once(void **state)
     replicas_close(rs); /* does not wait for the slow round */
 }
 
-static void a_topic_can_be_deleted_meanwhile(void **state)
+REPLICAS_TEST(a_topic_can_be_deleted_meanwhile)
 {
-    (void)state;
     struct replicas *rs = start_with_cleaner();
     for (int round = 0; round < 10; round++) {
         struct replica *r = lead_compacted(rs, round, true);
@@ -219,9 +216,8 @@ static int64_t first_offset(struct replica *r)
     return read.first_offset;
 }
 
-static void a_clock_that_jumps_drops_no_tombstone(void **state)
+REPLICAS_TEST(a_clock_that_jumps_drops_no_tombstone)
 {
-    (void)state;
     struct replicas *rs = start_with_cleaner();
     struct replica *r = lead_compacted(rs, 0, true);
     put(rs, r, 9, SLICE_NULL); /* offset 0; it is kept for a day */
@@ -235,15 +231,4 @@ static void a_clock_that_jumps_drops_no_tombstone(void **state)
     replica_unref(r);
     replicas_close(rs);
     atomic_store(&wall_ahead_ms, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        REPLICAS_TEST(dirty_logs_are_compacted_while_they_grow),
-        REPLICAS_TEST(other_settings_count_at_once),
-        REPLICAS_TEST(a_topic_can_be_deleted_meanwhile),
-        REPLICAS_TEST(a_clock_that_jumps_drops_no_tombstone),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

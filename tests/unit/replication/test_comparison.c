@@ -1,15 +1,9 @@
 /* A comparison of three logs in memory, with few keys to a pass and steps of uneven size. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "proto/base/map.h"
 #include "proto/base/rng.h"
 #include "proto/comparison.h"
 #include "replication/verify/newest.h"
+#include "tests/unit/unit.h"
 
 #define RECORDS   200
 #define KEYS      60
@@ -149,9 +143,8 @@ static void retain(void)
     m->start = MIN(m->start + draw(4), (int64_t)RECORDS);
 }
 
-static void equal_logs_are_equal_while_their_starts_rise(void **state)
+TEST(equal_logs_are_equal_while_their_starts_rise)
 {
-    (void)state;
     for (uint64_t seed = 0; seed < 100; seed++) {
         struct comparison c;
         models_make(seed, seed % 2);
@@ -161,9 +154,8 @@ static void equal_logs_are_equal_while_their_starts_rise(void **state)
     }
 }
 
-static void the_first_difference_is_found_also_where_a_replica_has_not_begun(void **state)
+TEST(the_first_difference_is_found_also_where_a_replica_has_not_begun)
 {
-    (void)state;
     for (uint64_t seed = 0; seed < 100; seed++) {
         struct comparison c;
         models_make(seed, seed % 2);
@@ -178,9 +170,8 @@ static void the_first_difference_is_found_also_where_a_replica_has_not_begun(voi
     }
 }
 
-static void a_value_whose_tombstone_was_missed_differs(void **state)
+TEST(a_value_whose_tombstone_was_missed_differs)
 {
-    (void)state;
     struct comparison c;
     models_make(1, true);
     FOR_EACH (m, models, 3) {
@@ -193,9 +184,8 @@ static void a_value_whose_tombstone_was_missed_differs(void **state)
     assert_verdict(&c, 2, VERDICT_DIFFERS, 10);
 }
 
-static void replicas_are_waited_for_only_so_long(void **state)
+TEST(replicas_are_waited_for_only_so_long)
 {
-    (void)state;
     static const struct {
         enum error_code error;
         int errors;
@@ -221,9 +211,8 @@ static void replicas_are_waited_for_only_so_long(void **state)
     assert_verdict(&c, 2, VERDICT_BEHIND, 120);
 }
 
-static void a_replica_that_may_have_moved_is_not_waited_for(void **state)
+TEST(a_replica_that_may_have_moved_is_not_waited_for)
 {
-    (void)state;
     struct comparison c;
     comparison_init(&c, UUID_ZERO, UUID_ZERO, 0, false);
     c.may_have_moved = true;
@@ -234,16 +223,4 @@ static void a_replica_that_may_have_moved_is_not_waited_for(void **state)
     assert_false(comparison_next(&c, 1));
     assert_int_equal(c.replicas.items[0].verdict, VERDICT_OFFLINE);
     comparison_deinit(&c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(equal_logs_are_equal_while_their_starts_rise),
-        cmocka_unit_test(the_first_difference_is_found_also_where_a_replica_has_not_begun),
-        cmocka_unit_test(a_value_whose_tombstone_was_missed_differs),
-        cmocka_unit_test(replicas_are_waited_for_only_so_long),
-        cmocka_unit_test(a_replica_that_may_have_moved_is_not_waited_for),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

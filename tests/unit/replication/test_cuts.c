@@ -67,9 +67,8 @@ static int play(struct scene s)
     return refused ? -1 : aside;
 }
 
-static void only_the_role_of_the_row_cuts(void **state)
+LOG_TEST(only_the_role_of_the_row_cuts)
 {
-    (void)state;
     static const char *const ROLES[] = {"", "LEADER", "FOLLOWER"};
     for (int reason = 0; reason < CUT_REASONS; reason++) {
         for (int role = PARTITION_NONE; role <= PARTITION_FOLLOWER; role++) {
@@ -81,9 +80,8 @@ static void only_the_role_of_the_row_cuts(void **state)
     }
 }
 
-static void records_are_kept_as_the_row_says(void **state)
+LOG_TEST(records_are_kept_as_the_row_says)
 {
-    (void)state;
     for (int reason = 0; reason < CUT_REASONS; reason++) {
         const char *records = ROWS[reason].records;
         for (int i = 0; i < 3; i++) { /* committed, not committed, and with unclean elections */
@@ -98,9 +96,8 @@ static void records_are_kept_as_the_row_says(void **state)
     }
 }
 
-static void the_isr_the_store_and_own_records_refuse_as_the_row_says(void **state)
+LOG_TEST(the_isr_the_store_and_own_records_refuse_as_the_row_says)
 {
-    (void)state;
     for (int reason = 0; reason < CUT_REASONS; reason++) {
         const struct row *row = &ROWS[reason];
         bool removes = !is(row->records, "NO_RECORDS");
@@ -117,24 +114,12 @@ static void the_isr_the_store_and_own_records_refuse_as_the_row_says(void **stat
 }
 
 /* What the head of cut.c argues has to hold for a new row, too. */
-static void no_row_lets_the_last_copy_go(void **state)
+LOG_TEST(no_row_lets_the_last_copy_go)
 {
-    (void)state;
     FOR_EACH (row, ROWS, CUT_REASONS) {
         if (is(row->records, "LEADER_HAS_THEM"))
             assert_true(is(row->who, "FOLLOWER") && is(row->isr, "NEVER"));
         if (is(row->records, "ALL_ASIDE"))
             assert_true(is(row->own, "NEVER"));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(only_the_role_of_the_row_cuts),
-        LOG_TEST(records_are_kept_as_the_row_says),
-        LOG_TEST(the_isr_the_store_and_own_records_refuse_as_the_row_says),
-        LOG_TEST(no_row_lets_the_last_copy_go),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

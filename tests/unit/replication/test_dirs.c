@@ -51,9 +51,8 @@ static bool is_online(struct replicas *rs, int32_t index)
     return online;
 }
 
-static void idle_replicas_of_a_dead_folder_go_offline_and_no_others(void **state)
+REPLICAS_TEST(idle_replicas_of_a_dead_folder_go_offline_and_no_others)
 {
-    (void)state;
     atomic_store(&dead, false);
     struct replicas *rs = start_mortal();
     bool lost[PARTITIONS];
@@ -89,9 +88,8 @@ static void idle_replicas_of_a_dead_folder_go_offline_and_no_others(void **state
     empty_folders();
 }
 
-static void a_single_failure_leaves_the_folder(void **state)
+REPLICAS_TEST(a_single_failure_leaves_the_folder)
 {
-    (void)state;
     atomic_store(&dead, false);
     struct replicas *rs = start_mortal();
     assert_int_equal(apply_to(rs, 0, led_by(ME, 1, 1, 2)), ERR_NONE);
@@ -110,13 +108,4 @@ static void a_single_failure_leaves_the_folder(void **state)
     assert_false(replicas_dir_failed(rs, 1));
     replicas_close(rs);
     empty_folders();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        REPLICAS_TEST(idle_replicas_of_a_dead_folder_go_offline_and_no_others),
-        REPLICAS_TEST(a_single_failure_leaves_the_folder),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,10 @@
 /* What a follower asks for, and when. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "proto/base/vec.h"
 #include "replication/partition/fetcher.h"
 #include "replication/partition/partition.h"
+#include "tests/unit/unit.h"
 
 #define BACKOFF_MS 50
 #define PARTITIONS 4
@@ -122,9 +118,8 @@ static void flushed(struct bench *b, int32_t index)
     fetcher_flushed(b->f, &k);
 }
 
-static void session_is_opened_at_once_then_only_news_are_told(void **state)
+TEST(session_is_opened_at_once_then_only_news_are_told)
 {
-    (void)state;
     struct bench b;
     bench_init(&b, 2);
     assert_string_equal(next(&b), "0/0!: 0@0 1@0");
@@ -137,9 +132,8 @@ static void session_is_opened_at_once_then_only_news_are_told(void **state)
     bench_deinit(&b);
 }
 
-static void partition_being_flushed_holds_up_only_itself(void **state)
+TEST(partition_being_flushed_holds_up_only_itself)
 {
-    (void)state;
     struct bench b;
     bench_init(&b, 2);
     open_session(&b);
@@ -156,9 +150,8 @@ static void partition_being_flushed_holds_up_only_itself(void **state)
     bench_deinit(&b);
 }
 
-static void only_partition_keeps_its_session_while_it_is_flushed(void **state)
+TEST(only_partition_keeps_its_session_while_it_is_flushed)
 {
-    (void)state;
     struct bench b;
     bench_init(&b, 1);
     open_session(&b);
@@ -175,9 +168,8 @@ static void only_partition_keeps_its_session_while_it_is_flushed(void **state)
     bench_deinit(&b);
 }
 
-static void records_are_taken_once_though_two_answers_bring_them(void **state)
+TEST(records_are_taken_once_though_two_answers_bring_them)
 {
-    (void)state;
     struct bench b;
     bench_init(&b, 2);
     open_session(&b);
@@ -199,9 +191,8 @@ static void records_are_taken_once_though_two_answers_bring_them(void **state)
     bench_deinit(&b);
 }
 
-static void failed_partition_backs_off_alone(void **state)
+TEST(failed_partition_backs_off_alone)
 {
-    (void)state;
     struct bench b;
     struct fetcher_key first = key(0);
     bench_init(&b, 2);
@@ -216,9 +207,8 @@ static void failed_partition_backs_off_alone(void **state)
     bench_deinit(&b);
 }
 
-static void partition_without_a_position_is_looked_at_again(void **state)
+TEST(partition_without_a_position_is_looked_at_again)
 {
-    (void)state;
     struct bench b;
     bench_init(&b, 1);
     b.offsets[0] = -1;
@@ -231,9 +221,8 @@ static void partition_without_a_position_is_looked_at_again(void **state)
     bench_deinit(&b);
 }
 
-static void failed_request_pauses_and_opens_a_new_session(void **state)
+TEST(failed_request_pauses_and_opens_a_new_session)
 {
-    (void)state;
     struct bench b;
     bench_init(&b, 2);
     open_session(&b);
@@ -246,9 +235,8 @@ static void failed_request_pauses_and_opens_a_new_session(void **state)
     bench_deinit(&b);
 }
 
-static void answer_of_a_former_session_is_not_taken(void **state)
+TEST(answer_of_a_former_session_is_not_taken)
 {
-    (void)state;
     struct bench b;
     bench_init(&b, 2);
     open_session(&b);
@@ -263,9 +251,8 @@ static void answer_of_a_former_session_is_not_taken(void **state)
     bench_deinit(&b);
 }
 
-static void partition_that_leaves_is_forgotten_and_the_session_goes_on(void **state)
+TEST(partition_that_leaves_is_forgotten_and_the_session_goes_on)
 {
-    (void)state;
     struct bench b;
     bench_init(&b, 4);
     open_session(&b);
@@ -283,9 +270,8 @@ static void partition_that_leaves_is_forgotten_and_the_session_goes_on(void **st
     bench_deinit(&b);
 }
 
-static void leader_that_gives_no_session_is_asked_for_everything(void **state)
+TEST(leader_that_gives_no_session_is_asked_for_everything)
 {
-    (void)state;
     struct bench b;
     bench_init(&b, 2);
     assert_string_equal(next(&b), "0/0!: 0@0 1@0");
@@ -299,9 +285,8 @@ static void leader_that_gives_no_session_is_asked_for_everything(void **state)
     bench_deinit(&b);
 }
 
-static void newer_leader_epoch_is_told(void **state)
+TEST(newer_leader_epoch_is_told)
 {
-    (void)state;
     struct bench b;
     int32_t leader_epoch;
     struct fetcher_key first = key(0);
@@ -342,9 +327,8 @@ static void streamed(struct bench *b, int64_t number, int32_t index, enum error_
     fetcher_appended(b->f, &k, &part, result, b->now_ms);
 }
 
-static void a_stream_brings_more_during_a_flush_and_only_what_is_durable_is_told(void **state)
+TEST(a_stream_brings_more_during_a_flush_and_only_what_is_durable_is_told)
 {
-    (void)state;
     struct bench b;
     stream_open(&b);
     streamed(&b, 2, 0, ERR_NONE);
@@ -358,9 +342,8 @@ static void a_stream_brings_more_during_a_flush_and_only_what_is_durable_is_told
     bench_deinit(&b);
 }
 
-static void after_a_lost_answer_the_partition_begins_again_and_ignores_late_ones(void **state)
+TEST(after_a_lost_answer_the_partition_begins_again_and_ignores_late_ones)
 {
-    (void)state;
     struct bench b;
     stream_open(&b);
     streamed(&b, 2, 0, ERR_NONE);
@@ -376,9 +359,8 @@ static void after_a_lost_answer_the_partition_begins_again_and_ignores_late_ones
     bench_deinit(&b);
 }
 
-static void an_answer_cuts_no_records_that_came_after_the_position_was_told(void **state)
+TEST(an_answer_cuts_no_records_that_came_after_the_position_was_told)
 {
-    (void)state;
     struct bench b;
     struct fetcher_key first = key(0), second = key(1);
     stream_open(&b);
@@ -391,9 +373,8 @@ static void an_answer_cuts_no_records_that_came_after_the_position_was_told(void
     bench_deinit(&b);
 }
 
-static void an_answer_without_records_makes_it_look_at_its_position(void **state)
+TEST(an_answer_without_records_makes_it_look_at_its_position)
 {
-    (void)state;
     struct bench b;
     struct fetcher_key first = key(0);
     stream_open(&b);
@@ -405,9 +386,8 @@ static void an_answer_without_records_makes_it_look_at_its_position(void **state
     bench_deinit(&b);
 }
 
-static void a_new_leader_epoch_ends_the_stream(void **state)
+TEST(a_new_leader_epoch_ends_the_stream)
 {
-    (void)state;
     struct bench b;
     stream_open(&b);
     streamed(&b, 2, 0, ERR_NONE);
@@ -417,27 +397,4 @@ static void a_new_leader_epoch_ends_the_stream(void **state)
     assert_string_equal(next(&b), "9/2: 0>10");
     assert_false(takes(&b, 2, 0));
     bench_deinit(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(session_is_opened_at_once_then_only_news_are_told),
-        cmocka_unit_test(partition_being_flushed_holds_up_only_itself),
-        cmocka_unit_test(only_partition_keeps_its_session_while_it_is_flushed),
-        cmocka_unit_test(records_are_taken_once_though_two_answers_bring_them),
-        cmocka_unit_test(failed_partition_backs_off_alone),
-        cmocka_unit_test(partition_without_a_position_is_looked_at_again),
-        cmocka_unit_test(failed_request_pauses_and_opens_a_new_session),
-        cmocka_unit_test(answer_of_a_former_session_is_not_taken),
-        cmocka_unit_test(partition_that_leaves_is_forgotten_and_the_session_goes_on),
-        cmocka_unit_test(leader_that_gives_no_session_is_asked_for_everything),
-        cmocka_unit_test(newer_leader_epoch_is_told),
-        cmocka_unit_test(a_stream_brings_more_during_a_flush_and_only_what_is_durable_is_told),
-        cmocka_unit_test(after_a_lost_answer_the_partition_begins_again_and_ignores_late_ones),
-        cmocka_unit_test(an_answer_cuts_no_records_that_came_after_the_position_was_told),
-        cmocka_unit_test(an_answer_without_records_makes_it_look_at_its_position),
-        cmocka_unit_test(a_new_leader_epoch_ends_the_stream),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

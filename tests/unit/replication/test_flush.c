@@ -51,9 +51,8 @@ static struct replicas *start_with_one_thread(void)
     return rs;
 }
 
-static void a_busy_partition_holds_up_each_other_one_for_one_sync_at_most(void **state)
+REPLICAS_TEST(a_busy_partition_holds_up_each_other_one_for_one_sync_at_most)
 {
-    (void)state;
     struct replicas *rs = start_with_one_thread();
     struct partition_config config = config_alone();
     struct replica *busy = lead_alone(rs, 0, &config), *a = lead_alone(rs, 1, &config),
@@ -75,9 +74,8 @@ static void a_busy_partition_holds_up_each_other_one_for_one_sync_at_most(void *
     assert_string_equal(synced.order, "0120");
 }
 
-static void what_nobody_waits_for_is_on_disk_after_flush_ms_without_another_append(void **state)
+REPLICAS_TEST(what_nobody_waits_for_is_on_disk_after_flush_ms_without_another_append)
 {
-    (void)state;
     struct replicas *rs = start_with_one_thread();
     struct partition_config config = config_alone();
     config.write_caching = true;
@@ -113,9 +111,8 @@ static int flushers(void)
     return count;
 }
 
-static void threads_start_as_they_are_needed_up_to_their_limit(void **state)
+REPLICAS_TEST(threads_start_as_they_are_needed_up_to_their_limit)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct partition_config config = config_alone();
     struct replica *all[3];
@@ -132,14 +129,4 @@ static void threads_start_as_they_are_needed_up_to_their_limit(void **state)
     gate_await(&gate.syncs, 3);
     assert_int_equal(flushers(), 2);
     replicas_close(rs);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        REPLICAS_TEST(threads_start_as_they_are_needed_up_to_their_limit),
-        REPLICAS_TEST(a_busy_partition_holds_up_each_other_one_for_one_sync_at_most),
-        REPLICAS_TEST(what_nobody_waits_for_is_on_disk_after_flush_ms_without_another_append),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,9 +6,8 @@
 
 #define S 1000000
 
-static void the_quickest_sync_of_a_second_counts_and_later_the_last(void **state)
+TEST(the_quickest_sync_of_a_second_counts_and_later_the_last)
 {
-    (void)state;
     struct meter m;
     meter_init(&m, 1);
     assert_int_equal(meter_read(&m, 2).sync_us, -1);
@@ -23,9 +22,8 @@ static void the_quickest_sync_of_a_second_counts_and_later_the_last(void **state
     meter_deinit(&m);
 }
 
-static void the_oldest_unfinished_call_is_the_stall(void **state)
+TEST(the_oldest_unfinished_call_is_the_stall)
 {
-    (void)state;
     struct meter m;
     meter_init(&m, 1);
     struct meter_call *first = meter_begin(&m, S), *second = meter_begin(&m, 2 * S);
@@ -44,9 +42,8 @@ static void count_one(void *count, struct uuid topic_id, int32_t partition)
     ++*(int *)count;
 }
 
-static void a_hung_flush_shows_in_its_own_folder(void **state)
+REPLICAS_TEST(a_hung_flush_shows_in_its_own_folder)
 {
-    (void)state;
     struct replicas *rs = start_on_two();
     struct partition_config config = config_alone();
     int count = 0;
@@ -66,9 +63,8 @@ static void a_hung_flush_shows_in_its_own_folder(void **state)
     empty_folders();
 }
 
-static void one_probe_runs_at_a_time(void **state)
+REPLICAS_TEST(one_probe_runs_at_a_time)
 {
-    (void)state;
     gate.of = ".millrace-sync";
     struct replicas *rs = replicas_start();
     gate_set(true);
@@ -78,15 +74,4 @@ static void one_probe_runs_at_a_time(void **state)
     gate_set(false);
     replicas_close(rs);
     assert_int_equal(gate.syncs, 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_quickest_sync_of_a_second_counts_and_later_the_last),
-        cmocka_unit_test(the_oldest_unfinished_call_is_the_stall),
-        REPLICAS_TEST(a_hung_flush_shows_in_its_own_folder),
-        REPLICAS_TEST(one_probe_runs_at_a_time),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

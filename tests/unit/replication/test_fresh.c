@@ -24,9 +24,8 @@ static struct log *open_as(struct uuid id)
     return log;
 }
 
-static void making_and_deleting_it_syncs_nothing(void **state)
+LOG_TEST(making_and_deleting_it_syncs_nothing)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     for (int32_t epoch = 0; epoch < 3; epoch++)
@@ -42,9 +41,8 @@ static void making_and_deleting_it_syncs_nothing(void **state)
     assert_int_equal(fs_real.make_dir(NULL, test_folder), 0);
 }
 
-static void the_first_flush_makes_all_of_it_durable(void **state)
+LOG_TEST(the_first_flush_makes_all_of_it_durable)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     assert_int_equal(log_begin_epoch(log, 4), ERR_NONE);
@@ -67,9 +65,8 @@ static void the_first_flush_makes_all_of_it_durable(void **state)
     log_close(log);
 }
 
-static void a_failed_first_flush_is_final(void **state)
+LOG_TEST(a_failed_first_flush_is_final)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     append(log, 3, 0);
@@ -82,9 +79,8 @@ static void a_failed_first_flush_is_final(void **state)
     log_close(log);
 }
 
-static void a_full_disk_refuses_the_first_batch_until_there_is_room(void **state)
+LOG_TEST(a_full_disk_refuses_the_first_batch_until_there_is_room)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     struct batch_spec spec = {.records = 1, .value_size = 10, .timestamp = 1000};
@@ -101,9 +97,8 @@ static void a_full_disk_refuses_the_first_batch_until_there_is_room(void **state
     log_close(log);
 }
 
-static void a_half_made_folder_is_used_again(void **state)
+LOG_TEST(a_half_made_folder_is_used_again)
 {
-    (void)state;
     static const char *const metadata[] = {NULL, "", "version: 0\ntopic_id: AAAA"};
     for (size_t i = 0; i < ARRAY_COUNT(metadata); i++) {
         log_close(open_as((struct uuid){{1}}));
@@ -122,9 +117,8 @@ static void a_half_made_folder_is_used_again(void **state)
     assert_int_equal(fs_real.make_dir(NULL, test_folder), 0);
 }
 
-static void what_a_half_made_folder_holds_is_never_taken_for_another_topics(void **state)
+LOG_TEST(what_a_half_made_folder_holds_is_never_taken_for_another_topics)
 {
-    (void)state;
     struct uuid a = {{1}}, b = {{2}};
     struct log *log = open_as(a);
     for (int i = 0; i < 30; i++)
@@ -144,9 +138,8 @@ static void what_a_half_made_folder_holds_is_never_taken_for_another_topics(void
     assert_int_equal(log_remove_folder(&fs_real, aside), 0);
 }
 
-static void a_cut_before_the_first_flush_is_durable(void **state)
+LOG_TEST(a_cut_before_the_first_flush_is_durable)
 {
-    (void)state;
     struct log *log = open_as((struct uuid){{1}});
     append(log, 5, 1);
     append(log, 5, 1);
@@ -162,9 +155,8 @@ static void a_cut_before_the_first_flush_is_durable(void **state)
 
 /* --- Settings of segments --- */
 
-static void jitter_closes_segments_earlier_and_not_all_at_once(void **state)
+LOG_TEST(jitter_closes_segments_earlier_and_not_all_at_once)
 {
-    (void)state;
     struct log_config config = log_config_default();
     config.segment_ms = 1000;
     config.segment_jitter_ms = 400;
@@ -205,9 +197,8 @@ static int64_t disk_bytes(int64_t base_offset)
     return (int64_t)st.st_blocks * 512;
 }
 
-static void preallocated_blocks_are_taken_at_once_and_given_back(void **state)
+LOG_TEST(preallocated_blocks_are_taken_at_once_and_given_back)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct fs_file probe;
     assert_int_equal(fs_real.open(NULL, in_folder("probe"), FS_CREATE, &probe), 0);
@@ -232,9 +223,8 @@ static void preallocated_blocks_are_taken_at_once_and_given_back(void **state)
     log_close(log);
 }
 
-static void an_unawaited_flush_is_due_by_messages_time_and_full_segments(void **state)
+LOG_TEST(an_unawaited_flush_is_due_by_messages_time_and_full_segments)
 {
-    (void)state;
     struct log_config config = small_segments();
     struct log *log = open_new(&config);
     assert_false(log_flush_is_due(log, INT64_MAX - 1));
@@ -256,21 +246,4 @@ static void an_unawaited_flush_is_due_by_messages_time_and_full_segments(void **
     assert_int_equal(log_roll(log, log_end_offset(log), 0), ERR_NONE);
     assert_true(log_flush_is_due(log, 0));
     log_close(log);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(making_and_deleting_it_syncs_nothing),
-        LOG_TEST(the_first_flush_makes_all_of_it_durable),
-        LOG_TEST(a_failed_first_flush_is_final),
-        LOG_TEST(a_full_disk_refuses_the_first_batch_until_there_is_room),
-        LOG_TEST(a_half_made_folder_is_used_again),
-        LOG_TEST(what_a_half_made_folder_holds_is_never_taken_for_another_topics),
-        LOG_TEST(a_cut_before_the_first_flush_is_durable),
-        LOG_TEST(jitter_closes_segments_earlier_and_not_all_at_once),
-        LOG_TEST(preallocated_blocks_are_taken_at_once_and_given_back),
-        LOG_TEST(an_unawaited_flush_is_due_by_messages_time_and_full_segments),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -155,9 +155,10 @@ static bool exists(int dir, const char *name)
 
 /* --- A disk that hangs --- */
 
-static void the_other_folder_flushes_and_deletes_and_all_replicas_get_ticks(void **state)
+#define KIT_TEST(name) TEST_WITH(name, setup, teardown)
+
+KIT_TEST(the_other_folder_flushes_and_deletes_and_all_replicas_get_ticks)
 {
-    (void)state;
     gate.of = "";
     struct replicas *rs = start();
     struct partition_config config = keeping();
@@ -179,9 +180,8 @@ static void the_other_folder_flushes_and_deletes_and_all_replicas_get_ticks(void
     replicas_close(rs);
 }
 
-static void appends_go_on_while_a_deleted_segment_is_freed(void **state)
+KIT_TEST(appends_go_on_while_a_deleted_segment_is_freed)
 {
-    (void)state;
     struct replicas *rs = start();
     struct replica *r = leader(rs, 0, keeping()), *other = leader(rs, 1, keeping());
     int64_t log_start;
@@ -195,9 +195,8 @@ static void appends_go_on_while_a_deleted_segment_is_freed(void **state)
     replicas_close(rs);
 }
 
-static void a_network_thread_that_sent_a_deleted_segment_does_not_free_it(void **state)
+KIT_TEST(a_network_thread_that_sent_a_deleted_segment_does_not_free_it)
 {
-    (void)state;
     struct replicas *rs = start();
     struct replica *r = leader(rs, 0, keeping());
     struct replica_read in = {.current_leader_epoch = -1,
@@ -234,9 +233,8 @@ static struct replica *lead_with_a_swap_that_hangs(struct replicas *rs)
     return r;
 }
 
-static void a_log_commits_during_the_swap_of_its_compaction(void **state)
+KIT_TEST(a_log_commits_during_the_swap_of_its_compaction)
 {
-    (void)state;
     gate.of = COMPACT_SWAP_FILE ".tmp";
     struct replicas *rs = start();
     struct replica *r = lead_with_a_swap_that_hangs(rs);
@@ -250,9 +248,8 @@ static void a_log_commits_during_the_swap_of_its_compaction(void **state)
     replicas_close(rs);
 }
 
-static void a_replica_that_is_removed_during_a_swap_keeps_its_name_until_the_end(void **state)
+KIT_TEST(a_replica_that_is_removed_during_a_swap_keeps_its_name_until_the_end)
 {
-    (void)state;
     gate.of = COMPACT_SWAP_FILE ".tmp";
     options.role_wait_ms = 1;
     struct replicas *rs = start();
@@ -280,9 +277,8 @@ static bool is_being_cut(struct replica *r)
     return hidden;
 }
 
-static void a_role_comes_after_a_truncation_and_nobody_waits_for_it(void **state)
+KIT_TEST(a_role_comes_after_a_truncation_and_nobody_waits_for_it)
 {
-    (void)state;
     options.role_wait_ms = 1;
     struct replicas *rs = start();
     struct replica *r = leader(rs, 0, keeping());
@@ -307,9 +303,8 @@ static void a_role_comes_after_a_truncation_and_nobody_waits_for_it(void **state
     replicas_close(rs);
 }
 
-static void a_replica_that_is_being_truncated_accepts_a_disk_move(void **state)
+KIT_TEST(a_replica_that_is_being_truncated_accepts_a_disk_move)
 {
-    (void)state;
     struct replicas *rs = start();
     struct replica *r = leader(rs, 0, keeping());
     pthread_t thread;
@@ -359,9 +354,8 @@ static int64_t slow_read(void *arg, struct fs_file file, void *out, size_t size,
     return fs_real.read(arg, file, out, size, position);
 }
 
-static void a_disk_move_keeps_no_record_that_was_replaced_during_its_read(void **state)
+KIT_TEST(a_disk_move_keeps_no_record_that_was_replaced_during_its_read)
 {
-    (void)state;
     gate.fs.read = slow_read;
     struct replicas *rs = start();
     struct replica *r = leader(rs, 0, keeping());
@@ -389,9 +383,8 @@ static void a_disk_move_keeps_no_record_that_was_replaced_during_its_read(void *
     assert_int_equal(second.leader_epoch, 2);
 }
 
-static void an_append_does_not_sync_the_file_that_has_to_be_closed_for_it(void **state)
+KIT_TEST(an_append_does_not_sync_the_file_that_has_to_be_closed_for_it)
 {
-    (void)state;
     options.open_files_max = 8;
     struct replicas *rs = start();
     struct partition_config config = keeping();
@@ -418,9 +411,8 @@ static bool trouble_is(int error)
     return is;
 }
 
-static void a_folder_returns_with_its_records_when_it_can_be_written_again(void **state)
+KIT_TEST(a_folder_returns_with_its_records_when_it_can_be_written_again)
 {
-    (void)state;
     static const int errors[] = {EACCES, EROFS};
     struct replicas *rs = start();
     struct replica *r = leader(rs, 0, keeping());
@@ -443,9 +435,8 @@ static void a_folder_returns_with_its_records_when_it_can_be_written_again(void 
     replicas_close(rs);
 }
 
-static void a_log_whose_writes_were_lost_meanwhile_does_not_return(void **state)
+KIT_TEST(a_log_whose_writes_were_lost_meanwhile_does_not_return)
 {
-    (void)state;
     struct replicas *rs = start();
     struct partition_config config = keeping();
     config.write_caching = true;
@@ -462,23 +453,8 @@ static void a_log_whose_writes_were_lost_meanwhile_does_not_return(void **state)
     replicas_close(rs);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        TEST(the_other_folder_flushes_and_deletes_and_all_replicas_get_ticks),
-        TEST(appends_go_on_while_a_deleted_segment_is_freed),
-        TEST(a_network_thread_that_sent_a_deleted_segment_does_not_free_it),
-        TEST(a_log_commits_during_the_swap_of_its_compaction),
-        TEST(a_replica_that_is_removed_during_a_swap_keeps_its_name_until_the_end),
-        TEST(a_role_comes_after_a_truncation_and_nobody_waits_for_it),
-        TEST(a_replica_that_is_being_truncated_accepts_a_disk_move),
-        TEST(a_disk_move_keeps_no_record_that_was_replaced_during_its_read),
-        TEST(an_append_does_not_sync_the_file_that_has_to_be_closed_for_it),
-        TEST(a_folder_returns_with_its_records_when_it_can_be_written_again),
-        TEST(a_log_whose_writes_were_lost_meanwhile_does_not_return),
-    };
     setenv("MILLRACE_TEST_WAITS", "1", 1);
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return unit_run(NULL, NULL);
 }

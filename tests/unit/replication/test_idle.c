@@ -69,9 +69,8 @@ static bool park_on(struct parked *parked, struct watcher *watcher)
     return watcher_park(&parked->w);
 }
 
-static void a_reader_that_lacks_something_gets_no_watch(void **state)
+REPLICAS_TEST(a_reader_that_lacks_something_gets_no_watch)
 {
-    (void)state;
     struct scene s = scene_begin();
     assert_null(watch_at(&s, CONSUMER, 0, 1)); /* lacks a record */
     assert_null(watch_at(&s, CONSUMER, 1, 0)); /* lacks the high watermark */
@@ -84,9 +83,8 @@ static void a_reader_that_lacks_something_gets_no_watch(void **state)
     scene_end(&s);
 }
 
-static void an_append_fires_for_followers_and_a_commit_for_consumers(void **state)
+REPLICAS_TEST(an_append_fires_for_followers_and_a_commit_for_consumers)
 {
-    (void)state;
     struct scene s = scene_begin();
     struct watch *follower = watch_at(&s, 2, 1, 1), *consumer = watch_at(&s, CONSUMER, 1, 1);
     struct parked request, late;
@@ -100,9 +98,8 @@ static void an_append_fires_for_followers_and_a_commit_for_consumers(void **stat
     scene_end(&s);
 }
 
-static void whatever_changes_a_read_fires_the_watch(void **state)
+REPLICAS_TEST(whatever_changes_a_read_fires_the_watch)
 {
-    (void)state;
     struct scene s = scene_begin();
     struct watch *watch = watch_at(&s, 2, 1, 1);
     assert_int_equal(apply(s.rs, led_by(ME, 1, 1, 2)), ERR_NONE); /* nothing changes */
@@ -121,9 +118,8 @@ static void whatever_changes_a_read_fires_the_watch(void **state)
     scene_end(&s);
 }
 
-static void a_removal_fires_the_watch_and_frees_those_that_ended(void **state)
+REPLICAS_TEST(a_removal_fires_the_watch_and_frees_those_that_ended)
 {
-    (void)state;
     struct scene s = scene_begin();
     struct watch *watch = watch_at(&s, CONSUMER, 1, 1);
     for (int i = 0; i < 10; i++)
@@ -159,15 +155,13 @@ static void check_lag_counts_from_last_request(bool forgotten)
     scene_end(&s);
 }
 
-static void an_idle_follower_lags_from_the_last_request_of_its_session(void **state)
+REPLICAS_TEST(an_idle_follower_lags_from_the_last_request_of_its_session)
 {
-    (void)state;
     check_lag_counts_from_last_request(false);
 }
 
-static void requests_count_only_while_the_partition_is_in_the_session(void **state)
+REPLICAS_TEST(requests_count_only_while_the_partition_is_in_the_session)
 {
-    (void)state;
     check_lag_counts_from_last_request(true);
 }
 
@@ -179,9 +173,8 @@ static bool is_busy(struct replica *r)
     return busy;
 }
 
-static void ticks_end_with_the_work_and_return_with_a_record(void **state)
+REPLICAS_TEST(ticks_end_with_the_work_and_return_with_a_record)
 {
-    (void)state;
     struct scene s = scene_begin();
     struct partition_state same = led_by(ME, 1, 1, 2);
     struct partition_config config = {.log = log_config_default(), .replica_lag_time_max_ms = 1};
@@ -197,9 +190,8 @@ static void ticks_end_with_the_work_and_return_with_a_record(void **state)
 }
 
 /* Otherwise the start after a crash would take the missing segment for damage. */
-static void an_expired_segment_keeps_its_file_until_the_checkpoints_know(void **state)
+REPLICAS_TEST(an_expired_segment_keeps_its_file_until_the_checkpoints_know)
 {
-    (void)state;
     checkpoint_ms = 1000;
     struct partition_config config = config_alone();
     config.log.file_delete_delay_ms = 0;
@@ -243,18 +235,16 @@ static int syncs_of_a_stop(int32_t written)
     return gate_count(&gate.syncs) - before;
 }
 
-static void a_stop_syncs_only_the_logs_that_have_changed(void **state)
+REPLICAS_TEST(a_stop_syncs_only_the_logs_that_have_changed)
 {
-    (void)state;
     gate.of = ".timeindex";
     assert_int_equal(syncs_of_a_stop(20), 20);
     assert_int_equal(syncs_of_a_stop(0), 0);
     assert_int_equal(syncs_of_a_stop(3), 3);
 }
 
-static void a_stop_without_time_keeps_the_records_and_is_not_clean(void **state)
+REPLICAS_TEST(a_stop_without_time_keeps_the_records_and_is_not_clean)
 {
-    (void)state;
     struct scene s = scene_begin();
     replicas_set_broker_epoch(s.rs, 7);
     s.rs->options.close_ms = -1;
@@ -279,9 +269,8 @@ static size_t expired_after_failures(struct replica *r, int error)
     return count;
 }
 
-static void failed_checkpoints_keep_an_expired_segment_unless_the_disk_is_full(void **state)
+REPLICAS_TEST(failed_checkpoints_keep_an_expired_segment_unless_the_disk_is_full)
 {
-    (void)state;
     gate.of = "checkpoint-ids.tmp";
     gate_fail(-EMFILE);
     struct partition_config config = config_alone();
@@ -301,22 +290,4 @@ static void failed_checkpoints_keep_an_expired_segment_unless_the_disk_is_full(v
     replicas_close(rs);
     assert_int_equal(with_room, 1);
     assert_int_equal(without, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        REPLICAS_TEST(a_reader_that_lacks_something_gets_no_watch),
-        REPLICAS_TEST(an_append_fires_for_followers_and_a_commit_for_consumers),
-        REPLICAS_TEST(whatever_changes_a_read_fires_the_watch),
-        REPLICAS_TEST(a_removal_fires_the_watch_and_frees_those_that_ended),
-        REPLICAS_TEST(an_idle_follower_lags_from_the_last_request_of_its_session),
-        REPLICAS_TEST(requests_count_only_while_the_partition_is_in_the_session),
-        REPLICAS_TEST(ticks_end_with_the_work_and_return_with_a_record),
-        REPLICAS_TEST(an_expired_segment_keeps_its_file_until_the_checkpoints_know),
-        REPLICAS_TEST(a_stop_syncs_only_the_logs_that_have_changed),
-        REPLICAS_TEST(a_stop_without_time_keeps_the_records_and_is_not_clean),
-        REPLICAS_TEST(failed_checkpoints_keep_an_expired_segment_unless_the_disk_is_full),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -44,9 +44,8 @@ static bool is_offline(struct replicas *rs)
     return offline;
 }
 
-static void a_damaged_log_is_kept_and_never_served(void **state)
+REPLICAS_TEST(a_damaged_log_is_kept_and_never_served)
 {
-    (void)state;
     damaged_log();
     struct replicas *rs = replicas_start();
     assert_true(is_offline(rs));
@@ -58,9 +57,8 @@ static void a_damaged_log_is_kept_and_never_served(void **state)
     assert_false(exists(".kafka_cleanshutdown"));
 }
 
-static void a_damaged_log_is_kept_over_any_number_of_starts(void **state)
+REPLICAS_TEST(a_damaged_log_is_kept_over_any_number_of_starts)
 {
-    (void)state;
     damaged_log();
     int64_t size = size_of(FIRST_SEGMENT);
     for (int i = 0; i < 3; i++) {
@@ -102,9 +100,8 @@ static void (*const losses[])(void) = {lose_metadata, lose_metadata_file, lose_e
                                        lose_folder};
 
 /* The other replicas would truncate their intact logs to match it. */
-static void a_replica_that_is_less_than_it_was_never_leads(void **state)
+REPLICAS_TEST(a_replica_that_is_less_than_it_was_never_leads)
 {
-    (void)state;
     for (size_t i = 0; i < 2 * ARRAY_COUNT(losses); i++) {
         bool clean = i % 2 == 0;
         whole_log(3);
@@ -133,9 +130,8 @@ static int open_or_not(void *arg, const char *path, enum fs_open_mode mode, stru
 }
 
 /* The log is opened when it gets its role. By then the checkpoints have been written again. */
-static void a_log_that_could_not_be_opened_at_the_start_is_checked_as_well(void **state)
+REPLICAS_TEST(a_log_that_could_not_be_opened_at_the_start_is_checked_as_well)
 {
-    (void)state;
     static const char *const paths[] = {"t-0/", "t-0/0", "t-0/partition.metadata"};
     for (size_t i = 0; i < ARRAY_COUNT(paths); i++) {
         damaged_log();
@@ -164,9 +160,8 @@ static int open_metadata_once(void *arg, const char *path, enum fs_open_mode mod
     return gate_open(arg, path, mode, file);
 }
 
-static void a_disk_error_at_the_start_does_not_make_it_forget_the_recovery_point(void **state)
+REPLICAS_TEST(a_disk_error_at_the_start_does_not_make_it_forget_the_recovery_point)
 {
-    (void)state;
     damaged_log();
     assert_int_equal(unlink(in_folder(".kafka_cleanshutdown")), 0);
     int64_t size = size_of(FIRST_SEGMENT);
@@ -181,9 +176,8 @@ static void a_disk_error_at_the_start_does_not_make_it_forget_the_recovery_point
 }
 
 /* docs/recovery.md describes this procedure. */
-static void what_is_left_is_served_once_somebody_deletes_the_line(void **state)
+REPLICAS_TEST(what_is_left_is_served_once_somebody_deletes_the_line)
 {
-    (void)state;
     for (size_t i = 0; i < ARRAY_COUNT(losses); i++) {
         whole_log(3);
         losses[i]();
@@ -200,9 +194,8 @@ static void what_is_left_is_served_once_somebody_deletes_the_line(void **state)
 }
 
 /* Other replicas are in sync and one of them leads, so no records are at risk. */
-static void a_replica_that_is_less_than_it_was_is_fetched_anew(void **state)
+REPLICAS_TEST(a_replica_that_is_less_than_it_was_is_fetched_anew)
 {
-    (void)state;
     for (size_t i = 0; i < ARRAY_COUNT(losses); i++) {
         whole_log(3);
         losses[i]();
@@ -221,9 +214,8 @@ static void a_replica_that_is_less_than_it_was_is_fetched_anew(void **state)
     }
 }
 
-static void a_lost_replica_of_a_topic_that_is_gone_is_forgotten(void **state)
+REPLICAS_TEST(a_lost_replica_of_a_topic_that_is_gone_is_forgotten)
 {
-    (void)state;
     for (size_t i = 0; i < ARRAY_COUNT(losses); i++) {
         whole_log(3);
         losses[i]();
@@ -244,9 +236,8 @@ static void a_lost_replica_of_a_topic_that_is_gone_is_forgotten(void **state)
 
 /* Otherwise the next start would treat the whole log as unflushed, and truncate it at the first bad
  * bit. */
-static void a_replica_that_fails_is_remembered_as_far_as_it_was_on_disk(void **state)
+REPLICAS_TEST(a_replica_that_fails_is_remembered_as_far_as_it_was_on_disk)
 {
-    (void)state;
     whole_log(10);
     checkpoint_ms = 3600000;
     struct replicas *rs = replicas_start();
@@ -269,9 +260,8 @@ static void a_replica_that_fails_is_remembered_as_far_as_it_was_on_disk(void **s
 
 /* The damaged log may have more records, so it represents the partition. The other log is kept
  * too. */
-static void of_a_partition_in_two_log_folders_both_are_remembered(void **state)
+REPLICAS_TEST(of_a_partition_in_two_log_folders_both_are_remembered)
 {
-    (void)state;
     static const char *const names[] = {"a/recovery-point-offset-checkpoint",
                                         "b/recovery-point-offset-checkpoint"};
     char command[300];
@@ -295,9 +285,8 @@ static void of_a_partition_in_two_log_folders_both_are_remembered(void **state)
 }
 
 /* Retention runs as soon as the logs are loaded, but a topic's settings come only with the role. */
-static void nothing_expires_before_the_topic_is_known(void **state)
+REPLICAS_TEST(nothing_expires_before_the_topic_is_known)
 {
-    (void)state;
     whole_log(3);
     struct replicas *rs = replicas_start();
     struct replica *r = replicas_find(rs, topic_t, 0);
@@ -314,9 +303,8 @@ static void nothing_expires_before_the_topic_is_known(void **state)
 
 /* An empty follower jumps to its leader's log start offset. The process crashes before it records
  * that in the log's folder. The next process crashes between writing two checkpoint files. */
-static void a_log_may_begin_anywhere_while_nothing_is_on_disk(void **state)
+REPLICAS_TEST(a_log_may_begin_anywhere_while_nothing_is_on_disk)
 {
-    (void)state;
     static const char ids[] = ".millrace-checkpoint-ids";
     struct partition_state other = led_by(2, 1, 1, 2);
     struct fetched gone = {.error_code = ERR_OFFSET_OUT_OF_RANGE,
@@ -345,9 +333,8 @@ static void a_log_may_begin_anywhere_while_nothing_is_on_disk(void **state)
 }
 
 /* Retention removes the oldest segments first, and their files a little later. */
-static void retention_explains_a_lost_segment_only_if_it_came_so_far(void **state)
+REPLICAS_TEST(retention_explains_a_lost_segment_only_if_it_came_so_far)
 {
-    (void)state;
     assert_int_equal(fs_real.make_dir(NULL, in_folder("t-0")), 0);
     write_file("t-0/00000000000000000042.log.deleted", "x");
     write_file("t-0/00000000000000000070.log", "x");
@@ -356,9 +343,8 @@ static void retention_explains_a_lost_segment_only_if_it_came_so_far(void **stat
     assert_int_equal(log_start_is_whole(&fs_real, in_folder("t-0"), 56), 1);
 }
 
-static void a_damaged_follower_outside_the_isr_begins_anew(void **state)
+REPLICAS_TEST(a_damaged_follower_outside_the_isr_begins_anew)
 {
-    (void)state;
     damaged_log();
     struct replicas *rs = replicas_start();
     struct partition_state other = led_by(2, 3, 3, 2);
@@ -377,9 +363,8 @@ static void a_damaged_follower_outside_the_isr_begins_anew(void **state)
 }
 
 /* A replica in the ELR may lead next. It is reported first, which makes it no longer eligible. */
-static void a_damaged_replica_that_is_eligible_does_not_begin_anew(void **state)
+REPLICAS_TEST(a_damaged_replica_that_is_eligible_does_not_begin_anew)
 {
-    (void)state;
     for (size_t i = 0; i < ARRAY_COUNT(losses); i++) {
         whole_log(3);
         losses[i]();
@@ -423,36 +408,12 @@ static void flip_in_second_batch(void)
     flip(size_of(FIRST_SEGMENT) / 3 * 2 - 1);
 }
 
-static void more_than_a_torn_end_is_reported_as_a_sign_of_damage(void **state)
+REPLICAS_TEST(more_than_a_torn_end_is_reported_as_a_sign_of_damage)
 {
-    (void)state;
     struct log_report torn = report_after(tear_last_batch);
     struct log_report flipped = report_after(flip_in_second_batch);
     assert_int_equal(torn.condition, LOG_WHOLE);
     assert_int_equal(flipped.condition, LOG_DOUBTFUL);
     assert_int_equal(torn.end_offset, 2 * flipped.end_offset);
     assert_int_equal(log_report_epoch(&flipped), log_report_epoch(&torn));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        REPLICAS_TEST(a_damaged_log_is_kept_and_never_served),
-        REPLICAS_TEST(a_damaged_log_is_kept_over_any_number_of_starts),
-        REPLICAS_TEST(a_replica_that_fails_is_remembered_as_far_as_it_was_on_disk),
-        REPLICAS_TEST(a_replica_that_is_less_than_it_was_never_leads),
-        REPLICAS_TEST(a_replica_that_is_less_than_it_was_is_fetched_anew),
-        REPLICAS_TEST(a_log_that_could_not_be_opened_at_the_start_is_checked_as_well),
-        REPLICAS_TEST(a_disk_error_at_the_start_does_not_make_it_forget_the_recovery_point),
-        REPLICAS_TEST(what_is_left_is_served_once_somebody_deletes_the_line),
-        REPLICAS_TEST(a_lost_replica_of_a_topic_that_is_gone_is_forgotten),
-        REPLICAS_TEST(of_a_partition_in_two_log_folders_both_are_remembered),
-        REPLICAS_TEST(nothing_expires_before_the_topic_is_known),
-        REPLICAS_TEST(a_log_may_begin_anywhere_while_nothing_is_on_disk),
-        REPLICAS_TEST(retention_explains_a_lost_segment_only_if_it_came_so_far),
-        REPLICAS_TEST(a_damaged_follower_outside_the_isr_begins_anew),
-        REPLICAS_TEST(a_damaged_replica_that_is_eligible_does_not_begin_anew),
-        REPLICAS_TEST(more_than_a_torn_end_is_reported_as_a_sign_of_damage),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,9 +10,8 @@ static enum folder_fate keep_new(void *arg, struct uuid topic_id, int32_t index)
 
 /* The process crashed before it wrote the checkpoints again, so they describe the previous
  * topic. */
-static void a_topic_that_was_made_anew_keeps_its_folder(void **state)
+REPLICAS_TEST(a_topic_that_was_made_anew_keeps_its_folder)
 {
-    (void)state;
     static const char *const files[] = {"recovery-point-offset-checkpoint",
                                         ".millrace-checkpoint-ids"};
     struct uuid anew = {{8}};
@@ -61,9 +60,8 @@ static int open_but_marker(void *arg, const char *path, enum fs_open_mode mode,
 }
 
 /* Otherwise the start after the next crash would find the old marker and assume a clean stop. */
-static void a_log_folder_whose_clean_marker_stays_is_not_used(void **state)
+REPLICAS_TEST(a_log_folder_whose_clean_marker_stays_is_not_used)
 {
-    (void)state;
     const char *dirs[] = {test_folder};
     struct replicas_options options = {
         .node_id = ME, .log_dirs = dirs, .log_dirs_count = 1, .flush_threads = 1};
@@ -78,9 +76,8 @@ static void a_log_folder_whose_clean_marker_stays_is_not_used(void **state)
     replicas_close(replicas_start());
 }
 
-static void what_was_being_deleted_goes_and_strangers_stay(void **state)
+REPLICAS_TEST(what_was_being_deleted_goes_and_strangers_stay)
 {
-    (void)state;
     assert_int_equal(fs_real.make_dir(NULL, in_folder("t-0.AAAA-delete")), 0);
     write_file("t-0.AAAA-delete/00000000000000000000.log", "x");
     assert_int_equal(fs_real.make_dir(NULL, in_folder("lost+found")), 0);
@@ -92,9 +89,8 @@ static void what_was_being_deleted_goes_and_strangers_stay(void **state)
     assert_true(exists("lost+found") && exists("no-partition-7/file"));
 }
 
-static void half_made_folders_without_batches_go(void **state)
+REPLICAS_TEST(half_made_folders_without_batches_go)
 {
-    (void)state;
     static const char *const names[] = {"a-0", "b-0", "c-0", "d-0"};
     for (size_t i = 0; i < ARRAY_COUNT(names); i++)
         assert_int_equal(fs_real.make_dir(NULL, in_folder(names[i])), 0);
@@ -112,9 +108,8 @@ static void half_made_folders_without_batches_go(void **state)
 }
 
 /* A topic was deleted and created again while this node was down. */
-static void a_new_topic_takes_the_folder_of_its_predecessor(void **state)
+REPLICAS_TEST(a_new_topic_takes_the_folder_of_its_predecessor)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
     produce(rs, r);
@@ -134,9 +129,8 @@ static void a_new_topic_takes_the_folder_of_its_predecessor(void **state)
 }
 
 /* The node serves nothing until the stray replicas are set aside. */
-static void a_node_that_was_away_for_many_deletions_is_back_soon(void **state)
+REPLICAS_TEST(a_node_that_was_away_for_many_deletions_is_back_soon)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     for (int32_t i = 0; i < 3; i++) {
         struct partition_config config = {.log = log_config_default(), .min_insync_replicas = 1};
@@ -152,9 +146,8 @@ static void a_node_that_was_away_for_many_deletions_is_back_soon(void **state)
     replicas_close(rs);
 }
 
-static void a_flipped_bit_does_not_give_a_folder_another_owner(void **state)
+REPLICAS_TEST(a_flipped_bit_does_not_give_a_folder_another_owner)
 {
-    (void)state;
     struct folder_owner owner;
     char *text;
     write_file("meta.properties", "version=1\ncluster.id=some-cluster\nnode.id=1\n");
@@ -173,9 +166,8 @@ static void a_flipped_bit_does_not_give_a_folder_another_owner(void **state)
     assert_int_equal(owner.node_id, ME);
 }
 
-static void a_folder_of_another_node_is_left_alone(void **state)
+REPLICAS_TEST(a_folder_of_another_node_is_left_alone)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     replicas_note_cluster(rs, SLICE("some-cluster"));
     replicas_close(rs);
@@ -199,19 +191,4 @@ static void a_folder_of_another_node_is_left_alone(void **state)
         .node_id = ME, .log_dirs = dirs, .log_dirs_count = 1, .flush_threads = 1};
     assert_int_equal(replicas_open(&options, &gate.fs, &rs), ERR_KAFKA_STORAGE_ERROR);
     assert_true(exists(".kafka_cleanshutdown"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        REPLICAS_TEST(a_topic_that_was_made_anew_keeps_its_folder),
-        REPLICAS_TEST(a_log_folder_whose_clean_marker_stays_is_not_used),
-        REPLICAS_TEST(what_was_being_deleted_goes_and_strangers_stay),
-        REPLICAS_TEST(half_made_folders_without_batches_go),
-        REPLICAS_TEST(a_new_topic_takes_the_folder_of_its_predecessor),
-        REPLICAS_TEST(a_node_that_was_away_for_many_deletions_is_back_soon),
-        REPLICAS_TEST(a_flipped_bit_does_not_give_a_folder_another_owner),
-        REPLICAS_TEST(a_folder_of_another_node_is_left_alone),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

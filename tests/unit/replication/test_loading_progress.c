@@ -45,9 +45,8 @@ static int one_thread_then_three(void *arg)
     return ++*asked < 3 ? 1 : 3;
 }
 
-static void more_threads_load_once_it_is_known_that_they_may(void **state)
+REPLICAS_TEST(more_threads_load_once_it_is_known_that_they_may)
 {
-    (void)state;
     make_partitions(5);
     gate.fs.open = open_together;
     const char *dirs[] = {test_folder};
@@ -64,9 +63,8 @@ static void more_threads_load_once_it_is_known_that_they_may(void **state)
     replicas_close(rs);
 }
 
-static void many_partitions_are_loaded_side_by_side(void **state)
+REPLICAS_TEST(many_partitions_are_loaded_side_by_side)
 {
-    (void)state;
     make_partitions(40);
     for (int clean = 1; clean >= 0; clean--) {
         if (!clean)
@@ -165,9 +163,8 @@ static int records_of(struct replicas *rs)
     return records;
 }
 
-static void no_replica_is_found_before_all_are_loaded(void **state)
+REPLICAS_TEST(no_replica_is_found_before_all_are_loaded)
 {
-    (void)state;
     slow_start();
     assert_false(replicas_loaded(slow.rs));
     assert_int_equal(records_of(slow.rs), 0);
@@ -179,9 +176,8 @@ static void no_replica_is_found_before_all_are_loaded(void **state)
     replicas_close(slow.rs);
 }
 
-static void a_canceled_start_leaves_all_as_it_was(void **state)
+REPLICAS_TEST(a_canceled_start_leaves_all_as_it_was)
 {
-    (void)state;
     slow_start();
     assert_false(exists(".kafka_cleanshutdown")); /* a crash now must not look clean */
     replicas_set_broker_epoch(slow.rs, 77);       /* the broker registered with this data */
@@ -207,9 +203,8 @@ static void a_canceled_start_leaves_all_as_it_was(void **state)
     assert_false(exists(".kafka_cleanshutdown"));
 }
 
-static void a_long_start_tells_how_far_it_is(void **state)
+REPLICAS_TEST(a_long_start_tells_how_far_it_is)
 {
-    (void)state;
     assert_int_equal(loading_seconds_left(10000, 1, 4), 30);
     assert_int_equal(loading_seconds_left(10000, 3, 4), 3);
     assert_int_equal(loading_seconds_left(10000, 4, 4), 0);
@@ -226,16 +221,4 @@ static void a_long_start_tells_how_far_it_is(void **state)
     assert_non_null(strstr(text, " INFO loading: loading logs done=2 of=4 seconds_left="));
     free(text);
     replicas_close(slow.rs);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        REPLICAS_TEST(more_threads_load_once_it_is_known_that_they_may),
-        REPLICAS_TEST(many_partitions_are_loaded_side_by_side),
-        REPLICAS_TEST(no_replica_is_found_before_all_are_loaded),
-        REPLICAS_TEST(a_canceled_start_leaves_all_as_it_was),
-        REPLICAS_TEST(a_long_start_tells_how_far_it_is),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

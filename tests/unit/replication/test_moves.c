@@ -147,9 +147,8 @@ static void await_folders(int in_first, int in_second)
     }
 }
 
-static void a_replica_moves_while_records_come(void **state)
+REPLICAS_TEST(a_replica_moves_while_records_come)
 {
-    (void)state;
     struct replicas *rs = start_on_two();
     struct replica *r = lead_with(rs, 20000, 1);
     for (int i = 0; i < RECORDS; i++)
@@ -181,9 +180,8 @@ static void a_replica_moves_while_records_come(void **state)
 }
 
 /* The copy is blocked at its first sync. Meanwhile the log is truncated and gets other records. */
-static void the_copy_is_cut_where_the_log_was(void **state)
+REPLICAS_TEST(the_copy_is_cut_where_the_log_was)
 {
-    (void)state;
     struct replicas *rs = start_on_two();
     struct replica *r = lead_with(rs, 1 << 20, 1);
     for (int i = 0; i < 20; i++)
@@ -213,9 +211,8 @@ static void the_copy_is_cut_where_the_log_was(void **state)
     empty_folders();
 }
 
-static void one_that_is_called_back_stays(void **state)
+REPLICAS_TEST(one_that_is_called_back_stays)
 {
-    (void)state;
     struct replicas *rs = start_on_two();
     struct replica *r = lead_with(rs, 1 << 20, 1);
     struct replica_copy copy;
@@ -238,9 +235,8 @@ static void one_that_is_called_back_stays(void **state)
 
 /* The disk stalls while a copy is synced. Meanwhile the replica is removed, assigned again, and
  * moved. */
-static void a_removed_one_takes_its_copy_along_and_nothing_of_the_next(void **state)
+REPLICAS_TEST(a_removed_one_takes_its_copy_along_and_nothing_of_the_next)
 {
-    (void)state;
     struct replicas *rs = start_on_two();
     struct replica *former = lead_with(rs, 1000, 1);
     for (int i = 0; i < RECORDS; i++)
@@ -271,9 +267,8 @@ static void a_removed_one_takes_its_copy_along_and_nothing_of_the_next(void **st
     empty_folders();
 }
 
-static void one_to_come_is_made_where_it_was_asked_to_be(void **state)
+REPLICAS_TEST(one_to_come_is_made_where_it_was_asked_to_be)
 {
-    (void)state;
     struct replicas *rs = start_on_two();
     for (int32_t i = 0; i < 4; i++) {
         assert_int_equal(replicas_move(rs, topic_t, i, 1), ERR_REPLICA_NOT_AVAILABLE);
@@ -321,9 +316,8 @@ static bool ends_after(int operations, bool *moved)
     return reached;
 }
 
-static void an_end_at_any_step_leaves_one_log_with_everything(void **state)
+REPLICAS_TEST(an_end_at_any_step_leaves_one_log_with_everything)
 {
-    (void)state;
     int operations = 0, stayed = 0;
     bool moved;
     while (ends_after(operations++, &moved))
@@ -354,9 +348,8 @@ static int64_t write_log(int dir, int earlier, int later)
 
 /* Both folders have the partition, as after a crash between the renames or after one folder was
  * missing. The later epoch wins over the higher offset. */
-static void of_two_logs_the_one_that_goes_further_is_used(void **state)
+REPLICAS_TEST(of_two_logs_the_one_that_goes_further_is_used)
 {
-    (void)state;
     for (int further = 0; further < 2; further++) {
         for (int lacks = 0; lacks < 2; lacks++) {
             replicas_close(start_on_two());
@@ -377,9 +370,8 @@ static void of_two_logs_the_one_that_goes_further_is_used(void **state)
 }
 
 /* The copy's replica was on a disk that is no longer in log.dirs. */
-static void a_copy_without_its_replica_is_set_aside(void **state)
+REPLICAS_TEST(a_copy_without_its_replica_is_set_aside)
 {
-    (void)state;
     char path[200], copy[FS_PATH_MAX];
     replicas_close(start_on_two());
     write_log(1, 5, 0);
@@ -396,9 +388,8 @@ static void a_copy_without_its_replica_is_set_aside(void **state)
     empty_folders();
 }
 
-static void a_folders_name_fits_whatever_the_topic_is_called(void **state)
+TEST(a_folders_name_fits_whatever_the_topic_is_called)
 {
-    (void)state;
     char dir[400] = "/a-b/", name[FS_PATH_MAX];
     memset(dir + 5, 'x', 249);
     strcpy(dir + 5 + 249, "-17");
@@ -407,20 +398,4 @@ static void a_folders_name_fits_whatever_the_topic_is_called(void **state)
     assert_non_null(strstr(name, "x-17."));
     partition_folder_name("/a/t-3", topic_t, "-stray", name);
     assert_string_equal(name, "/a/t-3.BwAAAAAAAAAAAAAAAAAAAA-stray");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        REPLICAS_TEST(a_replica_moves_while_records_come),
-        REPLICAS_TEST(the_copy_is_cut_where_the_log_was),
-        REPLICAS_TEST(one_that_is_called_back_stays),
-        REPLICAS_TEST(a_removed_one_takes_its_copy_along_and_nothing_of_the_next),
-        REPLICAS_TEST(one_to_come_is_made_where_it_was_asked_to_be),
-        REPLICAS_TEST(an_end_at_any_step_leaves_one_log_with_everything),
-        REPLICAS_TEST(of_two_logs_the_one_that_goes_further_is_used),
-        REPLICAS_TEST(a_copy_without_its_replica_is_set_aside),
-        cmocka_unit_test(a_folders_name_fits_whatever_the_topic_is_called),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

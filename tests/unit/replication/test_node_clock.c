@@ -1,18 +1,12 @@
 /* A node expires things only while its clock agrees with the majority's. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "replication/node_clock.h"
+#include "tests/unit/unit.h"
 
 #define WALL_MS  INT64_C(1700000000000)
 #define MONTH_MS (INT64_C(30) * 24 * 3600 * 1000)
 
-static void a_node_that_starts_with_a_wrong_clock_expires_nothing_until_it_is_right(void **unused)
+TEST(a_node_that_starts_with_a_wrong_clock_expires_nothing_until_it_is_right)
 {
-    (void)unused;
     for (int64_t wrong_ms = WALL_MS - MONTH_MS; wrong_ms <= WALL_MS + MONTH_MS;
          wrong_ms += 2 * MONTH_MS) {
         struct node_clock c = {0};
@@ -28,21 +22,11 @@ static void a_node_that_starts_with_a_wrong_clock_expires_nothing_until_it_is_ri
     }
 }
 
-static void with_an_older_controller_the_own_clock_counts_but_not_its_jumps(void **unused)
+TEST(with_an_older_controller_the_own_clock_counts_but_not_its_jumps)
 {
-    (void)unused;
     struct node_clock c = {0};
     node_clock_hear(&c, (struct clock_vote){-1, 0}, 0, WALL_MS);
     assert_true(node_clock_age(&c, 0, WALL_MS).expires);
     node_clock_hear(&c, (struct clock_vote){-1, 0}, 10, WALL_MS + MONTH_MS);
     assert_int_equal(node_clock_age(&c, 10, WALL_MS + MONTH_MS).ms, WALL_MS + 10);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_node_that_starts_with_a_wrong_clock_expires_nothing_until_it_is_right),
-        cmocka_unit_test(with_an_older_controller_the_own_clock_counts_but_not_its_jumps),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

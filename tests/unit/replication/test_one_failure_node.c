@@ -194,9 +194,8 @@ static bool try(size_t protocol, int at, int error)
     return failed;
 }
 
-static void one_failed_operation_loses_nothing_that_counted(void **state)
+REPLICAS_TEST(one_failed_operation_loses_nothing_that_counted)
 {
-    (void)state;
     folder_in_memory();
     fail_once_over(&gate.fs);
     for (size_t i = 0; i < ARRAY_COUNT(PROTOCOLS); i++)
@@ -206,12 +205,4 @@ static void one_failed_operation_loses_nothing_that_counted(void **state)
                 at++;
             assert_true(at > 1);
         }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        REPLICAS_TEST(one_failed_operation_loses_nothing_that_counted),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

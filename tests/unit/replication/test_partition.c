@@ -51,9 +51,8 @@ static enum error_code fetched(struct partition *p, int32_t replica, int32_t epo
     return partition_follower_fetched(p, &f, 10, fx);
 }
 
-static void watermark_waits_for_every_member_and_for_the_disk(void **state)
+LOG_TEST(watermark_waits_for_every_member_and_for_the_disk)
 {
-    (void)state;
     struct partition *p = partition_open(2);
     struct partition_effects fx = {0};
     struct partition_state s = state_of(1, 3, 1, 3);
@@ -68,9 +67,8 @@ static void watermark_waits_for_every_member_and_for_the_disk(void **state)
     partition_free(p);
 }
 
-static void a_fetch_of_another_epoch_proves_nothing(void **state)
+LOG_TEST(a_fetch_of_another_epoch_proves_nothing)
 {
-    (void)state;
     struct partition *p = partition_open(1);
     struct partition_effects fx = {0};
     struct partition_state s = state_of(1, 3, 1, 2);
@@ -91,9 +89,8 @@ static void append_as_follower(struct partition *p, int32_t leader_epoch, int64_
 
 /* The leader's first epoch begins where the deleted records end. A follower with an older epoch has
  * another history, and is told to start over. */
-static void a_follower_whose_epoch_is_not_known_any_more_is_not_in_sync(void **state)
+LOG_TEST(a_follower_whose_epoch_is_not_known_any_more_is_not_in_sync)
 {
-    (void)state;
     struct partition *p = partition_open(1);
     struct partition_effects fx = {0};
     struct partition_state before = state_of(2, 3, 1, 2), s = state_of(1, 4, 2, 2);
@@ -118,9 +115,8 @@ static void a_follower_whose_epoch_is_not_known_any_more_is_not_in_sync(void **s
     partition_free(p);
 }
 
-static void a_follower_with_more_converted_records_than_the_promoted_leader_is_refused(void **state)
+LOG_TEST(a_follower_with_more_converted_records_than_the_promoted_leader_is_refused)
 {
-    (void)state;
     struct partition *p = partition_open(1);
     struct partition_effects fx = {0};
     struct partition_state before = state_of(2, 3, 1, 2), s = state_of(1, 4, 2, 2);
@@ -135,9 +131,8 @@ static void a_follower_with_more_converted_records_than_the_promoted_leader_is_r
 }
 
 /* The records below offset 8 are deleted, and the epoch of a later leader begins there. */
-static void an_epoch_older_than_the_log_ended_where_the_log_begins(void **state)
+LOG_TEST(an_epoch_older_than_the_log_ended_where_the_log_begins)
 {
-    (void)state;
     struct partition *p = partition_open(1);
     struct partition_effects fx = {0};
     struct partition_state before = state_of(2, 3, 1, 2), s = state_of(1, 4, 2, 2);
@@ -160,9 +155,8 @@ static void an_epoch_older_than_the_log_ended_where_the_log_begins(void **state)
 }
 
 /* Fetching from a follower (KIP-392). */
-static void a_near_member_of_the_isr_that_has_the_offset_is_preferred(void **state)
+LOG_TEST(a_near_member_of_the_isr_that_has_the_offset_is_preferred)
 {
-    (void)state;
     struct partition *p = partition_open(1);
     struct partition_effects fx = {0};
     struct partition_state s = state_of(1, 3, 1, 2); /* 3 is not in the ISR */
@@ -183,9 +177,8 @@ static void a_near_member_of_the_isr_that_has_the_offset_is_preferred(void **sta
     partition_free(p);
 }
 
-static void a_follower_can_be_read_in_its_own_epoch(void **state)
+LOG_TEST(a_follower_can_be_read_in_its_own_epoch)
 {
-    (void)state;
     struct partition *p = partition_open(1);
     struct partition_effects fx = {0};
     struct partition_state s = state_of(2, 3, 1, 2);
@@ -247,9 +240,8 @@ static void assert_starts_over(struct partition *p, const struct fetched *answer
 }
 
 /* tests/sim/CMakeLists.txt replays this case with seed 1797509775501. */
-static void who_left_the_leaders_history_before_its_start_keeps_no_epoch(void **state)
+LOG_TEST(who_left_the_leaders_history_before_its_start_keeps_no_epoch)
 {
-    (void)state;
     struct fetched answer = {.leader_epoch = 3,
                              .high_watermark = 9,
                              .log_start_offset = 6,
@@ -261,9 +253,8 @@ static void who_left_the_leaders_history_before_its_start_keeps_no_epoch(void **
 }
 
 /* This happens after an unclean election. */
-static void who_begins_behind_the_leaders_end_starts_over(void **state)
+LOG_TEST(who_begins_behind_the_leaders_end_starts_over)
 {
-    (void)state;
     struct fetched answer = {.error_code = ERR_OFFSET_OUT_OF_RANGE,
                              .leader_epoch = 3,
                              .high_watermark = 5,
@@ -274,9 +265,8 @@ static void who_begins_behind_the_leaders_end_starts_over(void **state)
 
 /* This happens after an unclean election. Compaction may have removed earlier records in favor of
  * those that are truncated now. */
-static void who_leaves_the_leaders_history_below_what_is_compacted_starts_over(void **state)
+LOG_TEST(who_leaves_the_leaders_history_below_what_is_compacted_starts_over)
 {
-    (void)state;
     struct partition *p = partition_open(1);
     struct partition_effects fx = {0};
     struct partition_state s = state_of(2, 3, 1, 2);
@@ -361,9 +351,8 @@ static void cut(struct partition *p, int64_t offset)
     assert_int_equal(partition_high_watermark(p), offset);
 }
 
-static void committed_records_are_set_aside_before_they_are_cut(void **state)
+LOG_TEST(committed_records_are_set_aside_before_they_are_cut)
 {
-    (void)state;
     for (int64_t offset = 0; offset < 200; offset += 9) {
         struct partition *p = follower_of(200, false);
         struct log *log = partition_log(p);
@@ -378,9 +367,8 @@ static void committed_records_are_set_aside_before_they_are_cut(void **state)
     }
 }
 
-static void what_an_unclean_election_gave_up_is_not_kept(void **state)
+LOG_TEST(what_an_unclean_election_gave_up_is_not_kept)
 {
-    (void)state;
     struct partition *p = follower_of(200, true);
     cut(p, 5);
     assert_int_equal(aside_bytes("-stray"), 0);
@@ -388,9 +376,8 @@ static void what_an_unclean_election_gave_up_is_not_kept(void **state)
 }
 
 /* The follower was down for longer than the retention time. */
-static void what_the_leader_deleted_is_not_kept(void **state)
+LOG_TEST(what_the_leader_deleted_is_not_kept)
 {
-    (void)state;
     struct partition *p = follower_of(200, false);
     struct fetched answer = {.error_code = ERR_OFFSET_OUT_OF_RANGE,
                              .leader_epoch = 3,
@@ -402,9 +389,8 @@ static void what_the_leader_deleted_is_not_kept(void **state)
 }
 
 /* Otherwise one bad disk would fill the disks of the other brokers. */
-static void no_more_than_two_copies_are_kept_and_the_largest_is_one(void **state)
+LOG_TEST(no_more_than_two_copies_are_kept_and_the_largest_is_one)
 {
-    (void)state;
     struct partition *p = follower_of(200, false);
     cut(p, 10);
     int64_t largest = aside_bytes("-stray");
@@ -420,9 +406,8 @@ static void no_more_than_two_copies_are_kept_and_the_largest_is_one(void **state
 }
 
 /* Without the copy, nothing may be truncated. */
-static void a_copy_that_cannot_be_made_ends_the_replica(void **state)
+LOG_TEST(a_copy_that_cannot_be_made_ends_the_replica)
 {
-    (void)state;
     struct partition *p = follower_of(200, false);
     struct partition_effects fx = {0};
     struct fetched answer = {.error_code = ERR_OFFSET_OUT_OF_RANGE,
@@ -442,9 +427,8 @@ static void a_copy_that_cannot_be_made_ends_the_replica(void **state)
 }
 
 /* DeleteRecords is complete when no member of the ISR serves the records any more. */
-static void the_low_watermark_is_that_of_the_slowest_in_sync(void **state)
+LOG_TEST(the_low_watermark_is_that_of_the_slowest_in_sync)
 {
-    (void)state;
     struct partition *p = partition_open(1);
     struct partition_effects fx = {0};
     struct partition_state s = state_of(1, 3, 1, 2);
@@ -470,9 +454,8 @@ static void the_low_watermark_is_that_of_the_slowest_in_sync(void **state)
     partition_free(p);
 }
 
-static void under_min_isr_acks_all_is_refused_and_the_watermark_stands(void **state)
+LOG_TEST(under_min_isr_acks_all_is_refused_and_the_watermark_stands)
 {
-    (void)state;
     struct partition *p = partition_open(2);
     struct partition_effects fx = {0};
     struct partition_state s = state_of(1, 3, 1, 1);
@@ -485,9 +468,8 @@ static void under_min_isr_acks_all_is_refused_and_the_watermark_stands(void **st
     partition_free(p);
 }
 
-static void a_proposed_member_is_waited_for_until_the_answer(void **state)
+LOG_TEST(a_proposed_member_is_waited_for_until_the_answer)
 {
-    (void)state;
     struct partition *p = partition_open(1);
     struct partition_effects fx = {0};
     struct partition_state s = state_of(1, 3, 1, 2);
@@ -511,9 +493,8 @@ static void a_proposed_member_is_waited_for_until_the_answer(void **state)
     partition_free(p);
 }
 
-static void a_refused_copy_of_a_proposal_settles_nothing_while_another_is_out(void **state)
+LOG_TEST(a_refused_copy_of_a_proposal_settles_nothing_while_another_is_out)
 {
-    (void)state;
     struct partition *p = partition_open(1);
     struct partition_effects fx = {0};
     struct partition_state s = state_of(1, 3, 1, 2);
@@ -536,9 +517,8 @@ static void a_refused_copy_of_a_proposal_settles_nothing_while_another_is_out(vo
 }
 
 /* Each proposal is an entry of the metadata log. */
-static void a_follower_that_is_refused_again_and_again_is_proposed_ever_more_rarely(void **state)
+LOG_TEST(a_follower_that_is_refused_again_and_again_is_proposed_ever_more_rarely)
 {
-    (void)state;
     struct partition *p = partition_open(1);
     struct partition_effects fx = {0};
     struct partition_state s = state_of(1, 3, 1, 2);
@@ -590,9 +570,8 @@ static int64_t verdict_ms(int records, int reach, bool needed, enum handover_ver
     return seconds * 1000;
 }
 
-static void a_handover_waits_while_the_successor_makes_progress(void **state)
+LOG_TEST(a_handover_waits_while_the_successor_makes_progress)
 {
-    (void)state;
     assert_int_equal(verdict_ms(0, 0, false, HANDOVER_READY), 0);
     assert_int_equal(verdict_ms(20, 20, false, HANDOVER_READY), 20000);
     assert_int_equal(verdict_ms(20, 2, false, HANDOVER_STALLED), 2000 + HANDOVER_STALL_MS);
@@ -600,9 +579,8 @@ static void a_handover_waits_while_the_successor_makes_progress(void **state)
     assert_int_equal(verdict_ms(40, 40, true, HANDOVER_STALLED), HANDOVER_MAX_MS);
 }
 
-static void a_leader_that_stops_waits_for_all_and_lets_nobody_join_with_less(void **state)
+LOG_TEST(a_leader_that_stops_waits_for_all_and_lets_nobody_join_with_less)
 {
-    (void)state;
     struct partition *p = partition_open(3);
     struct partition_effects fx = {0};
     struct partition_state s = state_of(1, 3, 1, 2);
@@ -621,9 +599,8 @@ static void a_leader_that_stops_waits_for_all_and_lets_nobody_join_with_less(voi
 
 /* C11 in tests/cases.md: what a leader that accepted acks=1 writes must wait for before it
  * stops. */
-static void c11_a_leader_may_leave_when_all_in_sync_have_all_that_it_took(void **state)
+LOG_TEST(c11_a_leader_may_leave_when_all_in_sync_have_all_that_it_took)
 {
-    (void)state;
     struct partition *p = partition_open(3);
     struct partition_effects fx = {0};
     struct partition_state s = state_of(1, 3, 1, 2); /* below min ISR: the watermark stays */
@@ -644,9 +621,8 @@ static void c11_a_leader_may_leave_when_all_in_sync_have_all_that_it_took(void *
 
 /* A stopping broker fetches until it exits. The controller would refuse to add it to the ISR, so
  * the high watermark must not wait for it. */
-static void a_replica_whose_broker_is_absent_is_neither_proposed_nor_waited_for(void **state)
+LOG_TEST(a_replica_whose_broker_is_absent_is_neither_proposed_nor_waited_for)
 {
-    (void)state;
     struct partition *p = partition_open(1);
     struct partition_effects fx = {0};
     struct partition_state s = state_of(1, 3, 1, 2);
@@ -667,9 +643,8 @@ static void a_replica_whose_broker_is_absent_is_neither_proposed_nor_waited_for(
 
 /* The late fetch comes from an earlier process that had the data. The current process started with
  * an empty disk. */
-static void a_fetch_without_registration_does_not_count_under_a_later_one(void **state)
+LOG_TEST(a_fetch_without_registration_does_not_count_under_a_later_one)
 {
-    (void)state;
     struct partition *p = partition_open(1);
     struct partition_effects fx = {0};
     struct partition_state s = state_of(1, 3, 1, 2);
@@ -691,9 +666,8 @@ static void a_fetch_without_registration_does_not_count_under_a_later_one(void *
 }
 
 /* Both followers are always three records behind. Only 3 is sent each record at once. */
-static void a_stream_under_a_steady_load_keeps_its_follower_in_sync(void **state)
+LOG_TEST(a_stream_under_a_steady_load_keeps_its_follower_in_sync)
 {
-    (void)state;
     struct partition *p = partition_open(1);
     struct partition_effects fx = {0};
     struct partition_state s = state_of(1, 3, 1, 3);
@@ -717,9 +691,8 @@ static void a_stream_under_a_steady_load_keeps_its_follower_in_sync(void **state
     partition_free(p);
 }
 
-static void a_streamed_answer_counts_only_where_the_log_ends(void **state)
+LOG_TEST(a_streamed_answer_counts_only_where_the_log_ends)
 {
-    (void)state;
     struct partition *p = follower_from_6();
     struct partition_effects fx = {0};
     struct buffer bytes = {0};
@@ -742,34 +715,5 @@ static void a_streamed_answer_counts_only_where_the_log_ends(void **state)
 int main(void)
 {
     log_set_level(LOG_LEVEL_OFF);
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(watermark_waits_for_every_member_and_for_the_disk),
-        LOG_TEST(a_follower_whose_epoch_is_not_known_any_more_is_not_in_sync),
-        LOG_TEST(a_follower_with_more_converted_records_than_the_promoted_leader_is_refused),
-        LOG_TEST(an_epoch_older_than_the_log_ended_where_the_log_begins),
-        LOG_TEST(a_near_member_of_the_isr_that_has_the_offset_is_preferred),
-        LOG_TEST(a_follower_can_be_read_in_its_own_epoch),
-        LOG_TEST(a_fetch_of_another_epoch_proves_nothing),
-        LOG_TEST(who_left_the_leaders_history_before_its_start_keeps_no_epoch),
-        LOG_TEST(who_begins_behind_the_leaders_end_starts_over),
-        LOG_TEST(who_leaves_the_leaders_history_below_what_is_compacted_starts_over),
-        LOG_TEST(committed_records_are_set_aside_before_they_are_cut),
-        LOG_TEST(what_an_unclean_election_gave_up_is_not_kept),
-        LOG_TEST(what_the_leader_deleted_is_not_kept),
-        LOG_TEST(no_more_than_two_copies_are_kept_and_the_largest_is_one),
-        LOG_TEST(a_copy_that_cannot_be_made_ends_the_replica),
-        LOG_TEST(the_low_watermark_is_that_of_the_slowest_in_sync),
-        LOG_TEST(under_min_isr_acks_all_is_refused_and_the_watermark_stands),
-        LOG_TEST(a_proposed_member_is_waited_for_until_the_answer),
-        LOG_TEST(a_refused_copy_of_a_proposal_settles_nothing_while_another_is_out),
-        LOG_TEST(a_follower_that_is_refused_again_and_again_is_proposed_ever_more_rarely),
-        LOG_TEST(c11_a_leader_may_leave_when_all_in_sync_have_all_that_it_took),
-        LOG_TEST(a_handover_waits_while_the_successor_makes_progress),
-        LOG_TEST(a_leader_that_stops_waits_for_all_and_lets_nobody_join_with_less),
-        LOG_TEST(a_replica_whose_broker_is_absent_is_neither_proposed_nor_waited_for),
-        LOG_TEST(a_fetch_without_registration_does_not_count_under_a_later_one),
-        LOG_TEST(a_stream_under_a_steady_load_keeps_its_follower_in_sync),
-        LOG_TEST(a_streamed_answer_counts_only_where_the_log_ends),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return unit_run(NULL, NULL);
 }

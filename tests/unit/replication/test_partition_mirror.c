@@ -41,9 +41,8 @@ static void follower_reaches(struct partition *p, int32_t replica, int64_t offse
     assert_int_equal(partition_follower_fetched(p, &f, 1, &(struct partition_effects){0}), 0);
 }
 
-static void a_new_start_is_committed_when_all_that_may_lead_have_it(void **state)
+LOG_TEST(a_new_start_is_committed_when_all_that_may_lead_have_it)
 {
-    (void)state;
     struct partition *p = leader_open(2);
     assert_int_equal(partition_mirror_committed(p), 0);
     assert_int_equal(partition_mirror_begin(p, 20, &(struct partition_effects){0}), ERR_NONE);
@@ -106,9 +105,8 @@ static void lose(struct partition *p, int64_t offset, int64_t end_offset)
     lead(p, 3, m);
 }
 
-static void a_loss_with_an_offset_for_each_marker_cuts_nothing(void **state)
+LOG_TEST(a_loss_with_an_offset_for_each_marker_cuts_nothing)
 {
-    (void)state;
     struct partition *p = leader_with_transactions();
     lose(p, 6, 9);
     assert_int_equal(source_answers(p, SLICE("")), NEED_NOTHING);
@@ -116,9 +114,8 @@ static void a_loss_with_an_offset_for_each_marker_cuts_nothing(void **state)
     partition_free(p);
 }
 
-static void a_smaller_loss_takes_the_last_batch_with_it(void **state)
+LOG_TEST(a_smaller_loss_takes_the_last_batch_with_it)
 {
-    (void)state;
     struct partition *p = leader_with_transactions();
     lose(p, 6, 8);
     assert_int_equal(source_answers(p, SLICE("")), NEED_CUT);
@@ -221,9 +218,8 @@ static int64_t pair_converges(struct pair pair, int32_t bytes_max)
 }
 
 /* The leader fills [6, 12), the last three offsets with markers, and copies on to 16. */
-static void a_follower_that_missed_a_lost_range_gives_up_only_what_differs(void **state)
+LOG_TEST(a_follower_that_missed_a_lost_range_gives_up_only_what_differs)
 {
-    (void)state;
     for (int i = 0; i < 7 * 4 * 2; i++) {
         int end = 6 + i % 7 * 2;
         struct pair pair = pair_open(6, end, i / 7 % 4 * 2);
@@ -235,9 +231,8 @@ static void a_follower_that_missed_a_lost_range_gives_up_only_what_differs(void 
     }
 }
 
-static void a_follower_finds_committed_batches_that_made_room_for_markers(void **state)
+LOG_TEST(a_follower_finds_committed_batches_that_made_room_for_markers)
 {
-    (void)state;
     for (int watermark = 0; watermark <= 6; watermark += 2) {
         struct pair pair = pair_open(4, 6, watermark);
         lose(pair.leader, 4, 8);
@@ -246,15 +241,13 @@ static void a_follower_finds_committed_batches_that_made_room_for_markers(void *
     }
 }
 
-static void a_follower_with_an_equal_log_cuts_nothing(void **state)
+LOG_TEST(a_follower_with_an_equal_log_cuts_nothing)
 {
-    (void)state;
     assert_int_equal(pair_converges(pair_open(10, 8, 0), 1), 8);
 }
 
-static void a_stale_follower_empties_its_log_before_it_tells_a_position(void **state)
+LOG_TEST(a_stale_follower_empties_its_log_before_it_tells_a_position)
 {
-    (void)state;
     struct pair pair = pair_open(10, 8, 0);
     struct partition_state s = pair.leader->state;
     struct partition_effects fx = {0};
@@ -274,9 +267,8 @@ static void a_stale_follower_empties_its_log_before_it_tells_a_position(void **s
 }
 
 /* A follower of an older release fetches from its end at once, and may send that fetch twice. */
-static void a_follower_that_was_told_to_cut_proves_nothing_by_the_same_fetch(void **state)
+LOG_TEST(a_follower_that_was_told_to_cut_proves_nothing_by_the_same_fetch)
 {
-    (void)state;
     struct partition *p = leader_with_transactions();
     struct follower_fetch f = {
         .replica = 2, .leader_epoch = partition_leader_epoch(p), .fetch_offset = 8};
@@ -291,9 +283,8 @@ static const struct partition_mirroring FAILS_BACK = {
     .writers = WRITERS_SOURCE, .cuts = true, .keeps_longer = true, .own_epoch = 8, .end_offset = 6};
 
 /* The transaction at offset 0 lost its marker by the failback. The source begins at 6. */
-static void a_reopened_transaction_that_the_source_never_had_is_aborted(void **state)
+LOG_TEST(a_reopened_transaction_that_the_source_never_had_is_aborted)
 {
-    (void)state;
     struct partition *p = leader_open(3);
     struct fetched answer = {.high_watermark = 6, .log_start_offset = 4, .diverging_epoch = -1};
     struct mirror_need need = {0};
@@ -317,9 +308,8 @@ static void a_reopened_transaction_that_the_source_never_had_is_aborted(void **s
 }
 
 /* Compaction has removed the producer's batch at offset 2, because it has a later one at 6. */
-static void a_cut_that_takes_a_producers_last_sequence_empties_a_compacted_log(void **state)
+LOG_TEST(a_cut_that_takes_a_producers_last_sequence_empties_a_compacted_log)
 {
-    (void)state;
     for (int compacted = 0; compacted < 2; compacted++) {
         struct partition *p = leader_open(3);
         source_sends(p, 0, 1, 0, false);
@@ -335,9 +325,8 @@ static void a_cut_that_takes_a_producers_last_sequence_empties_a_compacted_log(v
     }
 }
 
-static void own_records_in_a_lost_range_stay(void **state)
+LOG_TEST(own_records_in_a_lost_range_stay)
 {
-    (void)state;
     struct partition *p = leader_with_transactions();
     struct partition_mirroring promoted = {
         .own_epoch = 2, .end_offset = 6, .lost_offset = 6, .lost_end_offset = 100};
@@ -348,9 +337,8 @@ static void own_records_in_a_lost_range_stay(void **state)
     partition_free(p);
 }
 
-static void a_source_tells_where_an_epoch_before_all_of_its_own_ended(void **state)
+LOG_TEST(a_source_tells_where_an_epoch_before_all_of_its_own_ended)
 {
-    (void)state;
     struct partition *p = leader_open(3);
     struct partition_read read;
     append(partition_log(p), 2, -1);
@@ -381,9 +369,8 @@ static struct partition *follower_fails_back(struct log *log)
     return p;
 }
 
-static void a_cut_into_compacted_records_empties_the_log_despite_a_crash(void **state)
+FAIL_ONCE_TEST(a_cut_into_compacted_records_empties_the_log_despite_a_crash)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct fetched answer = {.leader_epoch = 9, .records = SLICE("batch")};
     struct partition_effects fx = {0};
@@ -409,24 +396,4 @@ static void a_cut_into_compacted_records_empties_the_log_despite_a_crash(void **
         partition_free(p);
         strays_of(true);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(a_new_start_is_committed_when_all_that_may_lead_have_it),
-        LOG_TEST(a_loss_with_an_offset_for_each_marker_cuts_nothing),
-        LOG_TEST(a_smaller_loss_takes_the_last_batch_with_it),
-        LOG_TEST(a_follower_that_missed_a_lost_range_gives_up_only_what_differs),
-        LOG_TEST(a_follower_finds_committed_batches_that_made_room_for_markers),
-        LOG_TEST(a_follower_with_an_equal_log_cuts_nothing),
-        LOG_TEST(a_stale_follower_empties_its_log_before_it_tells_a_position),
-        LOG_TEST(a_follower_that_was_told_to_cut_proves_nothing_by_the_same_fetch),
-        LOG_TEST(a_reopened_transaction_that_the_source_never_had_is_aborted),
-        LOG_TEST(a_cut_that_takes_a_producers_last_sequence_empties_a_compacted_log),
-        LOG_TEST(own_records_in_a_lost_range_stay),
-        LOG_TEST(a_source_tells_where_an_epoch_before_all_of_its_own_ended),
-        FAIL_ONCE_TEST(a_cut_into_compacted_records_empties_the_log_despite_a_crash),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -58,9 +58,8 @@ static struct partition *leader_open(int32_t min_isr)
     return p;
 }
 
-static void only_a_leader_whose_clock_agrees_deletes_by_age(void **state)
+LOG_TEST(only_a_leader_whose_clock_agrees_deletes_by_age)
 {
-    (void)state;
     struct partition *p = leader_open(2);
     assert_int_equal(partition_apply_retention(p, (struct age){2 * RETENTION_MS, false}), 0);
     apply(p, 2, 2, 3);
@@ -70,9 +69,8 @@ static void only_a_leader_whose_clock_agrees_deletes_by_age(void **state)
     partition_free(p);
 }
 
-static void a_follower_deletes_what_its_leader_deleted(void **state)
+LOG_TEST(a_follower_deletes_what_its_leader_deleted)
 {
-    (void)state;
     struct partition *p = leader_open(2);
     apply(p, 2, 2, 3);
     assert_int_equal(log_raise_start(partition_log(p), RECORDS), ERR_NONE);
@@ -92,9 +90,8 @@ static int isr_after_deletion(struct partition *p, int64_t now_ms)
     return fx.propose ? fx.proposal.isr_count : 3;
 }
 
-static void a_follower_that_deleted_too_early_leaves_the_isr_and_copies_anew(void **state)
+LOG_TEST(a_follower_that_deleted_too_early_leaves_the_isr_and_copies_anew)
 {
-    (void)state;
     struct partition *p = leader_open(2);
     struct partition_effects fx = {0};
     assert_int_equal(isr_after_deletion(p, WRITTEN_MS), 2);
@@ -109,30 +106,16 @@ static void a_follower_that_deleted_too_early_leaves_the_isr_and_copies_anew(voi
     partition_free(p);
 }
 
-static void it_stays_if_the_records_are_old(void **state)
+LOG_TEST(it_stays_if_the_records_are_old)
 {
-    (void)state;
     struct partition *p = leader_open(2);
     assert_int_equal(isr_after_deletion(p, RETENTION_MS), 3);
     partition_free(p);
 }
 
-static void it_stays_if_writes_need_it(void **state)
+LOG_TEST(it_stays_if_writes_need_it)
 {
-    (void)state;
     struct partition *p = leader_open(3);
     assert_int_equal(isr_after_deletion(p, WRITTEN_MS), 3);
     partition_free(p);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(only_a_leader_whose_clock_agrees_deletes_by_age),
-        LOG_TEST(a_follower_deletes_what_its_leader_deleted),
-        LOG_TEST(a_follower_that_deleted_too_early_leaves_the_isr_and_copies_anew),
-        LOG_TEST(it_stays_if_the_records_are_old),
-        LOG_TEST(it_stays_if_writes_need_it),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -48,24 +48,21 @@ static bool keeps_its_log(int32_t leader, int64_t end_offset, int32_t last_epoch
     return kept;
 }
 
-static void a_follower_keeps_its_log_if_the_store_ends_in_a_gap(void **state)
+LOG_TEST(a_follower_keeps_its_log_if_the_store_ends_in_a_gap)
 {
-    (void)state;
     assert_true(keeps_its_log(OTHER, 6, 1));
     assert_true(keeps_its_log(OTHER, 10, 1));
     assert_true(keeps_its_log(OTHER, 8, 2)); /* nothing is left of that epoch */
     assert_true(keeps_its_log(OTHER, 20, 3));
 }
 
-static void so_does_a_leader(void **state)
+LOG_TEST(so_does_a_leader)
 {
-    (void)state;
     assert_true(keeps_its_log(SELF, 8, 1));
 }
 
-static void a_log_with_another_history_starts_over(void **state)
+LOG_TEST(a_log_with_another_history_starts_over)
 {
-    (void)state;
     for (int32_t leader = SELF; leader <= OTHER; leader++) {
         assert_false(keeps_its_log(leader, 11, 1));
         assert_false(keeps_its_log(leader, 11, 4));
@@ -75,9 +72,8 @@ static void a_log_with_another_history_starts_over(void **state)
     }
 }
 
-static void a_log_that_cannot_be_compared_is_kept_and_goes_offline(void **state)
+LOG_TEST(a_log_that_cannot_be_compared_is_kept_and_goes_offline)
 {
-    (void)state;
     struct partition *p = copy_with_gaps();
     struct partition_state s = state_of(SELF, 8, 1);
     struct partition_effects fx = {0};
@@ -91,9 +87,8 @@ static void a_log_that_cannot_be_compared_is_kept_and_goes_offline(void **state)
     partition_free(p);
 }
 
-static void a_gap_is_read_once_for_each_head(void **state)
+LOG_TEST(a_gap_is_read_once_for_each_head)
 {
-    (void)state;
     struct partition *p = copy_with_gaps();
     struct partition_state s = state_of(SELF, 8, 1);
     struct partition_effects fx = {0};
@@ -102,16 +97,4 @@ static void a_gap_is_read_once_for_each_head(void **state)
     s.tier.version++;
     assert_true(partition_apply_may_wait(p, &s));
     partition_free(p);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(a_follower_keeps_its_log_if_the_store_ends_in_a_gap),
-        LOG_TEST(a_gap_is_read_once_for_each_head),
-        LOG_TEST(so_does_a_leader),
-        LOG_TEST(a_log_with_another_history_starts_over),
-        LOG_TEST(a_log_that_cannot_be_compared_is_kept_and_goes_offline),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

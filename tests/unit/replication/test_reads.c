@@ -19,9 +19,8 @@ static enum error_code read_near(struct replica *r, const int32_t *near, int cou
     return err;
 }
 
-static void a_consumer_is_sent_to_a_replica_near_it_and_gets_no_records_here(void **state)
+REPLICAS_TEST(a_consumer_is_sent_to_a_replica_near_it_and_gets_no_records_here)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 3);
     int64_t size, end = produce(rs, r);
@@ -40,9 +39,8 @@ static void a_consumer_is_sent_to_a_replica_near_it_and_gets_no_records_here(voi
     replicas_close(rs);
 }
 
-static void a_view_has_what_the_log_has(void **state)
+REPLICAS_TEST(a_view_has_what_the_log_has)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 3);
     int64_t end = produce(rs, r);
@@ -57,9 +55,8 @@ static void a_view_has_what_the_log_has(void **state)
     replicas_close(rs);
 }
 
-static void nothing_is_read_from_an_offline_replica(void **state)
+REPLICAS_TEST(nothing_is_read_from_an_offline_replica)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 1);
     struct partition_append_result out;
@@ -78,14 +75,4 @@ static void nothing_is_read_from_an_offline_replica(void **state)
     assert_false(replica_fetch_position(r, 2, &position));
     replica_unref(r);
     replicas_close(rs);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        REPLICAS_TEST(a_consumer_is_sent_to_a_replica_near_it_and_gets_no_records_here),
-        REPLICAS_TEST(a_view_has_what_the_log_has),
-        REPLICAS_TEST(nothing_is_read_from_an_offline_replica),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -29,9 +29,8 @@ static bool stops(struct replica_entry *e, enum replica_state to)
     return status != 0;
 }
 
-static void only_a_closed_or_missing_replica_comes_online(void **state)
+TEST(only_a_closed_or_missing_replica_comes_online)
 {
-    (void)state;
     for (enum replica_state from = 0; from <= REPLICA_RETIRED; from++) {
         struct replica_entry e = {.state = from, .base.partition = &any_partition};
         assert_int_equal(stops(&e, REPLICA_ONLINE),
@@ -39,17 +38,15 @@ static void only_a_closed_or_missing_replica_comes_online(void **state)
     }
 }
 
-static void a_replica_is_removed_from_any_state_but_only_once(void **state)
+TEST(a_replica_is_removed_from_any_state_but_only_once)
 {
-    (void)state;
     for (enum replica_state from = 0; from <= REPLICA_RETIRED; from++)
         assert_int_equal(stops(&(struct replica_entry){.state = from}, REPLICA_REMOVED),
                          from >= REPLICA_REMOVED);
 }
 
-static void the_fields_have_to_fit_the_new_state(void **state)
+TEST(the_fields_have_to_fit_the_new_state)
 {
-    (void)state;
     struct replica_entry e = {.state = REPLICA_CLOSED};
     assert_true(stops(&e, REPLICA_ONLINE));
     e = (struct replica_entry){.state = REPLICA_ONLINE, .flush = FLUSH_RUNNING};
@@ -69,9 +66,8 @@ static enum replica_state state_of(struct replica *r)
     return state;
 }
 
-static void a_log_that_fails_during_a_flush_is_closed_after_it(void **state)
+REPLICAS_TEST(a_log_that_fails_during_a_flush_is_closed_after_it)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 3);
     gate_set(true);
@@ -97,9 +93,8 @@ static void *follow_outside_the_isr(void *rs)
     return NULL;
 }
 
-static void a_replica_that_is_removed_while_it_gets_a_new_log_stays_removed(void **state)
+REPLICAS_TEST(a_replica_that_is_removed_while_it_gets_a_new_log_stays_removed)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct partition_config config = config_alone();
     config.write_caching = true; /* so that the record is synced when the log is set aside */
@@ -125,9 +120,8 @@ static void a_replica_that_is_removed_while_it_gets_a_new_log_stays_removed(void
     replicas_close(rs);
 }
 
-static void no_answer_of_a_leader_puts_an_offset_above_the_end(void **state)
+REPLICAS_TEST(no_answer_of_a_leader_puts_an_offset_above_the_end)
 {
-    (void)state;
     static const int64_t offsets[] = {-2, 0, 1, INT64_MAX / 2};
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 3);
@@ -163,17 +157,4 @@ static void no_answer_of_a_leader_puts_an_offset_above_the_end(void **state)
     mutex_unlock(&r->lock);
     replica_unref(r);
     replicas_close(rs);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_a_closed_or_missing_replica_comes_online),
-        cmocka_unit_test(a_replica_is_removed_from_any_state_but_only_once),
-        cmocka_unit_test(the_fields_have_to_fit_the_new_state),
-        REPLICAS_TEST(a_log_that_fails_during_a_flush_is_closed_after_it),
-        REPLICAS_TEST(a_replica_that_is_removed_while_it_gets_a_new_log_stays_removed),
-        REPLICAS_TEST(no_answer_of_a_leader_puts_an_offset_above_the_end),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,9 +5,8 @@
 
 /* --- acks --- */
 
-static void acks_all_is_answered_when_the_disk_and_every_member_have_it(void **state)
+REPLICAS_TEST(acks_all_is_answered_when_the_disk_and_every_member_have_it)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 3);
     struct parked w;
@@ -36,9 +35,8 @@ static void acks_all_is_answered_when_the_disk_and_every_member_have_it(void **s
     replicas_close(rs);
 }
 
-static void acks_0_and_1_wait_for_nobody(void **state)
+REPLICAS_TEST(acks_0_and_1_wait_for_nobody)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 1);
     struct partition_append_result out;
@@ -54,9 +52,8 @@ static void acks_0_and_1_wait_for_nobody(void **state)
     replicas_close(rs);
 }
 
-static void an_isr_below_the_minimum_answers_those_who_wait(void **state)
+REPLICAS_TEST(an_isr_below_the_minimum_answers_those_who_wait)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
     struct parked before, after;
@@ -72,9 +69,8 @@ static void an_isr_below_the_minimum_answers_those_who_wait(void **state)
 
 /* --- Waiting for data --- */
 
-static void fetches_wake_by_what_they_wait_for(void **state)
+REPLICAS_TEST(fetches_wake_by_what_they_wait_for)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
     struct parked follower, consumer;
@@ -89,9 +85,8 @@ static void fetches_wake_by_what_they_wait_for(void **state)
     replicas_close(rs);
 }
 
-static void a_removed_waiter_is_not_woken(void **state)
+REPLICAS_TEST(a_removed_waiter_is_not_woken)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
     struct parked w;
@@ -106,9 +101,8 @@ static void a_removed_waiter_is_not_woken(void **state)
 
 /* A producer whose batch was appended is not refused: the client would conclude that the batch was
  * not written. */
-static void a_change_of_leader_refuses_those_who_wait_for_data(void **state)
+REPLICAS_TEST(a_change_of_leader_refuses_those_who_wait_for_data)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
     struct parked producer, w[2];
@@ -131,9 +125,8 @@ static void a_change_of_leader_refuses_those_who_wait_for_data(void **state)
     replicas_close(rs);
 }
 
-static void a_batch_that_the_next_leader_lacks_is_told_to_come_again(void **state)
+REPLICAS_TEST(a_batch_that_the_next_leader_lacks_is_told_to_come_again)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
     struct parked kept, cut, late;
@@ -174,9 +167,8 @@ static void follow_batch(struct replicas *rs, struct replica *r, int64_t offset)
 }
 
 /* The fetcher takes such answers off its network thread. */
-static void an_answer_tells_beforehand_that_it_may_cut_the_log(void **state)
+REPLICAS_TEST(an_answer_tells_beforehand_that_it_may_cut_the_log)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
     struct buffer next = {0}, across = {0};
@@ -208,9 +200,8 @@ static void an_answer_tells_beforehand_that_it_may_cut_the_log(void **state)
 }
 
 /* A thread may stall for a long time between its append and parking its request. */
-static void anothers_batch_at_the_same_offset_acknowledges_nothing(void **state)
+REPLICAS_TEST(anothers_batch_at_the_same_offset_acknowledges_nothing)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
     struct parked late;
@@ -228,9 +219,8 @@ static void anothers_batch_at_the_same_offset_acknowledges_nothing(void **state)
     replicas_close(rs);
 }
 
-static void a_log_that_starts_over_behind_a_batch_does_not_acknowledge_it(void **state)
+REPLICAS_TEST(a_log_that_starts_over_behind_a_batch_does_not_acknowledge_it)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
     struct parked w;
@@ -249,9 +239,8 @@ static void a_log_that_starts_over_behind_a_batch_does_not_acknowledge_it(void *
     replicas_close(rs);
 }
 
-static void a_batch_waits_on_under_the_same_leaders_next_epoch(void **state)
+REPLICAS_TEST(a_batch_waits_on_under_the_same_leaders_next_epoch)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
     struct parked w;
@@ -273,9 +262,8 @@ static void a_batch_waits_on_under_the_same_leaders_next_epoch(void **state)
 
 /* --- Following --- */
 
-static void a_follower_cuts_what_its_leader_does_not_have(void **state)
+REPLICAS_TEST(a_follower_cuts_what_its_leader_does_not_have)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
     for (int i = 0; i < 5; i++)
@@ -298,9 +286,8 @@ static void a_follower_cuts_what_its_leader_does_not_have(void **state)
     replicas_close(rs);
 }
 
-static void a_follower_asks_again_once_its_data_is_on_disk(void **state)
+REPLICAS_TEST(a_follower_asks_again_once_its_data_is_on_disk)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct buffer bytes = {0};
     bool pending;
@@ -333,9 +320,8 @@ static void a_follower_asks_again_once_its_data_is_on_disk(void **state)
     replicas_close(rs);
 }
 
-static void a_refused_proposal_is_made_again(void **state)
+REPLICAS_TEST(a_refused_proposal_is_made_again)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
     follower_at(rs, r, 3, 0);
@@ -352,9 +338,8 @@ static void a_refused_proposal_is_made_again(void **state)
 
 /* --- Flushing --- */
 
-static void what_is_appended_during_a_flush_shares_the_next(void **state)
+REPLICAS_TEST(what_is_appended_during_a_flush_shares_the_next)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
     struct parked w;
@@ -374,9 +359,8 @@ static void what_is_appended_during_a_flush_shares_the_next(void **state)
     replicas_close(rs);
 }
 
-static void a_failed_sync_takes_the_replica_offline(void **state)
+REPLICAS_TEST(a_failed_sync_takes_the_replica_offline)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
     struct parked producer, consumer, late;
@@ -413,9 +397,8 @@ static int failing_write(void *arg, struct fs_file file, const struct iovec *par
                                         : fs_real.write(arg, file, parts, count, position);
 }
 
-static void a_failed_write_takes_the_replica_offline(void **state)
+REPLICAS_TEST(a_failed_write_takes_the_replica_offline)
 {
-    (void)state;
     gate.fs.write = failing_write;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
@@ -437,9 +420,8 @@ static void a_failed_write_takes_the_replica_offline(void **state)
     replicas_close(rs);
 }
 
-static void a_full_disk_refuses_but_does_not_take_it_offline(void **state)
+REPLICAS_TEST(a_full_disk_refuses_but_does_not_take_it_offline)
 {
-    (void)state;
     gate.fs.write = failing_write;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
@@ -481,9 +463,8 @@ static int folders_count(void)
     return count;
 }
 
-static void a_producer_meets_the_rules_that_were_applied_last(void **state)
+REPLICAS_TEST(a_producer_meets_the_rules_that_were_applied_last)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct partition_config config = config_alone();
     struct validate_rules rules;
@@ -505,9 +486,8 @@ static void a_producer_meets_the_rules_that_were_applied_last(void **state)
 }
 
 /* Otherwise a producer with stale metadata would be told that its batch is invalid, and drop it. */
-static void without_a_role_no_rule_refuses_a_batch_before_the_append_does(void **state)
+REPLICAS_TEST(without_a_role_no_rule_refuses_a_batch_before_the_append_does)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     replica_unref(lead(rs, 2));
     replicas_close(rs);
@@ -525,9 +505,8 @@ static void without_a_role_no_rule_refuses_a_batch_before_the_append_does(void *
     replicas_close(rs);
 }
 
-static void a_partition_in_use_is_deleted_when_nobody_holds_it(void **state)
+REPLICAS_TEST(a_partition_in_use_is_deleted_when_nobody_holds_it)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
     struct parked w, late;
@@ -565,9 +544,8 @@ static enum folder_fate keep_none(void *arg, struct uuid topic_id, int32_t index
     return FOLDER_UNKNOWN;
 }
 
-static void strays_are_set_aside_even_when_they_cannot_be_opened(void **state)
+REPLICAS_TEST(strays_are_set_aside_even_when_they_cannot_be_opened)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *r = lead(rs, 2);
     produce(rs, r);
@@ -596,9 +574,8 @@ static void strays_are_set_aside_even_when_they_cannot_be_opened(void **state)
 }
 
 /* This happens when the same backup is restored several times. */
-static void strays_are_kept_each_under_a_name_of_its_own(void **state)
+REPLICAS_TEST(strays_are_kept_each_under_a_name_of_its_own)
 {
-    (void)state;
     for (int kept = 0; kept < 4; kept++) {
         struct replicas *rs = replicas_start();
         assert_int_equal(replicas_logs_left(rs), 0);
@@ -660,9 +637,8 @@ static void *stress_follow(void *arg)
     return NULL;
 }
 
-static void no_waiter_is_forgotten_under_load(void **state)
+REPLICAS_TEST(no_waiter_is_forgotten_under_load)
 {
-    (void)state;
     struct stress s = {.rs = replicas_start()};
     pthread_t producers[STRESS_THREADS], follower;
     s.r = lead(s.rs, 2);
@@ -676,35 +652,4 @@ static void no_waiter_is_forgotten_under_load(void **state)
     assert_int_equal(end_of(s.r), STRESS_THREADS * STRESS_RECORDS);
     replica_unref(s.r);
     replicas_close(s.rs);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        REPLICAS_TEST(acks_all_is_answered_when_the_disk_and_every_member_have_it),
-        REPLICAS_TEST(acks_0_and_1_wait_for_nobody),
-        REPLICAS_TEST(an_isr_below_the_minimum_answers_those_who_wait),
-        REPLICAS_TEST(fetches_wake_by_what_they_wait_for),
-        REPLICAS_TEST(a_removed_waiter_is_not_woken),
-        REPLICAS_TEST(a_change_of_leader_refuses_those_who_wait_for_data),
-        REPLICAS_TEST(a_batch_that_the_next_leader_lacks_is_told_to_come_again),
-        REPLICAS_TEST(an_answer_tells_beforehand_that_it_may_cut_the_log),
-        REPLICAS_TEST(anothers_batch_at_the_same_offset_acknowledges_nothing),
-        REPLICAS_TEST(a_log_that_starts_over_behind_a_batch_does_not_acknowledge_it),
-        REPLICAS_TEST(a_batch_waits_on_under_the_same_leaders_next_epoch),
-        REPLICAS_TEST(a_follower_cuts_what_its_leader_does_not_have),
-        REPLICAS_TEST(a_follower_asks_again_once_its_data_is_on_disk),
-        REPLICAS_TEST(a_refused_proposal_is_made_again),
-        REPLICAS_TEST(what_is_appended_during_a_flush_shares_the_next),
-        REPLICAS_TEST(a_failed_sync_takes_the_replica_offline),
-        REPLICAS_TEST(a_failed_write_takes_the_replica_offline),
-        REPLICAS_TEST(a_full_disk_refuses_but_does_not_take_it_offline),
-        REPLICAS_TEST(a_producer_meets_the_rules_that_were_applied_last),
-        REPLICAS_TEST(without_a_role_no_rule_refuses_a_batch_before_the_append_does),
-        REPLICAS_TEST(a_partition_in_use_is_deleted_when_nobody_holds_it),
-        REPLICAS_TEST(strays_are_set_aside_even_when_they_cannot_be_opened),
-        REPLICAS_TEST(strays_are_kept_each_under_a_name_of_its_own),
-        REPLICAS_TEST(no_waiter_is_forgotten_under_load),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -61,9 +61,8 @@ static struct replicas *start_on_small_disk(void)
     return rs;
 }
 
-static void a_full_disk_refuses_until_there_is_room_again(void **state)
+REPLICAS_TEST(a_full_disk_refuses_until_there_is_room_again)
 {
-    (void)state;
     struct partition_append_result out;
     int64_t start;
     atomic_store(&free_bytes, 100 * RESERVE);
@@ -98,9 +97,8 @@ static void a_full_disk_refuses_until_there_is_room_again(void **state)
     replicas_close(rs);
 }
 
-static void a_start_on_a_full_disk_keeps_what_is_left_for_deleting(void **state)
+REPLICAS_TEST(a_start_on_a_full_disk_keeps_what_is_left_for_deleting)
 {
-    (void)state;
     struct partition_append_result out;
     atomic_store(&free_bytes, 2 * RESERVE - 1);
     struct replicas *rs = start_on_small_disk();
@@ -133,9 +131,8 @@ static void a_start_on_a_full_disk_keeps_what_is_left_for_deleting(void **state)
     replicas_close(rs);
 }
 
-static void a_partition_that_comes_on_a_full_disk_is_there_all_the_same(void **state)
+REPLICAS_TEST(a_partition_that_comes_on_a_full_disk_is_there_all_the_same)
 {
-    (void)state;
     struct partition_append_result out;
     atomic_store(&disk_full, false);
     atomic_store(&free_bytes, 2 * RESERVE);
@@ -155,14 +152,4 @@ static void a_partition_that_comes_on_a_full_disk_is_there_all_the_same(void **s
     assert_int_equal(err, ERR_NONE);
     replica_unref(r);
     replicas_close(rs);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        REPLICAS_TEST(a_full_disk_refuses_until_there_is_room_again),
-        REPLICAS_TEST(a_start_on_a_full_disk_keeps_what_is_left_for_deleting),
-        REPLICAS_TEST(a_partition_that_comes_on_a_full_disk_is_there_all_the_same),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

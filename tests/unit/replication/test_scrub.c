@@ -24,9 +24,8 @@ static struct scrub_view view(int isr_count)
                                .since_report_ms = INT64_MAX};
 }
 
-static void it_leaves_only_while_others_have_the_records(void **state)
+TEST(it_leaves_only_while_others_have_the_records)
 {
-    (void)state;
     struct scrub_view v = view(3);
     assert_true(scrub_may_leave(&v));
     v.leader = 2; /* a leader hands over the same way */
@@ -54,18 +53,16 @@ static void it_leaves_only_while_others_have_the_records(void **state)
     assert_true(scrub_may_leave(&v));
 }
 
-static void the_rate_is_kept(void **state)
+TEST(the_rate_is_kept)
 {
-    (void)state;
     assert_int_equal(scrub_pause_us(1000, 0, 1000), 1000000);
     assert_int_equal(scrub_pause_us(1000, 400000, 1000), 600000);
     assert_int_equal(scrub_pause_us(1000, 2000000, 1000), 0);
     assert_int_equal(scrub_pause_us(INT64_C(1) << 40, 0, INT64_MAX), 0);
 }
 
-static void a_follower_asks_its_leader_and_a_leader_hands_over_first(void **state)
+TEST(a_follower_asks_its_leader_and_a_leader_hands_over_first)
 {
-    (void)state;
     struct scrub_view v = view(3);
     v.since_asked_ms = INT64_MAX;
     assert_int_equal(scrub_decide(&v), SCRUB_ASK);
@@ -112,9 +109,8 @@ static void flip(struct segment *seg, int64_t position)
 }
 
 /* The log has small batches, and one that is longer than a chunk. */
-static void every_flipped_byte_is_found(void **state)
+LOG_TEST(every_flipped_byte_is_found)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     struct scrub_reading reading = {0};
@@ -177,9 +173,8 @@ static void read_from(struct segment *seg, int64_t position, int64_t end, struct
     out->size = size;
 }
 
-static void damaged_batches_take_no_more_of_the_leaders_than_they_need(void **state)
+LOG_TEST(damaged_batches_take_no_more_of_the_leaders_than_they_need)
 {
-    (void)state;
     struct log *log;
     int64_t starts[6];
     struct segment *seg = five_batches(&log, starts);
@@ -198,9 +193,8 @@ static void damaged_batches_take_no_more_of_the_leaders_than_they_need(void **st
     log_close(log);
 }
 
-static void records_that_do_not_fit_are_not_taken(void **state)
+LOG_TEST(records_that_do_not_fit_are_not_taken)
 {
-    (void)state;
     struct log *log;
     int64_t starts[6];
     struct segment *seg = five_batches(&log, starts);
@@ -357,9 +351,8 @@ static struct replica *damaged_former_leader(struct replicas *rs, struct buffer 
     return r;
 }
 
-static void a_damaged_leader_serves_until_another_leads_and_is_mended(void **state)
+REPLICAS_TEST(a_damaged_leader_serves_until_another_leads_and_is_mended)
 {
-    (void)state;
     struct replicas *rs = start_with_scrubber();
     struct buffer good = {0};
     int64_t offset;
@@ -378,9 +371,8 @@ static void a_damaged_leader_serves_until_another_leads_and_is_mended(void **sta
     replicas_close(rs);
 }
 
-static void one_that_cannot_be_mended_leaves_and_begins_anew(void **state)
+REPLICAS_TEST(one_that_cannot_be_mended_leaves_and_begins_anew)
 {
-    (void)state;
     struct replicas *rs = start_with_scrubber();
     struct buffer good = {0}, other = {0};
     struct partition_config config = small();
@@ -416,9 +408,8 @@ static void one_that_cannot_be_mended_leaves_and_begins_anew(void **state)
     replicas_close(rs);
 }
 
-static void a_damaged_log_without_another_copy_is_kept_and_served(void **state)
+REPLICAS_TEST(a_damaged_log_without_another_copy_is_kept_and_served)
 {
-    (void)state;
     struct replicas *rs = start_with_scrubber();
     struct partition_config config = small();
     config.min_insync_replicas = 1;
@@ -441,9 +432,8 @@ static void a_damaged_log_without_another_copy_is_kept_and_served(void **state)
     replicas_close(rs);
 }
 
-static void a_topic_can_be_deleted_while_it_is_scrubbed(void **state)
+REPLICAS_TEST(a_topic_can_be_deleted_while_it_is_scrubbed)
 {
-    (void)state;
     struct replicas *rs = start_with_scrubber();
     struct partition_config config = small();
     struct partition_state leading = led_by(ME, 1, 1, 2);
@@ -485,9 +475,8 @@ static void read_first(struct replica *r, int64_t offset, struct partition_read 
     assert_true(read->log.unread);
 }
 
-static void a_log_that_was_cut_before_its_first_check_is_not_damaged(void **state)
+REPLICAS_TEST(a_log_that_was_cut_before_its_first_check_is_not_damaged)
 {
-    (void)state;
     struct partition_read read;
     struct replica *r;
     for (int again = 0; again <= 1; again++) { /* again: the log grows back to its old size */
@@ -511,9 +500,8 @@ static void a_log_that_was_cut_before_its_first_check_is_not_damaged(void **stat
     }
 }
 
-static void damage_is_found_by_the_first_read_while_the_log_grows(void **state)
+REPLICAS_TEST(damage_is_found_by_the_first_read_while_the_log_grows)
 {
-    (void)state;
     struct partition_read read;
     struct replica *r;
     struct replicas *rs = start_again(&r);
@@ -585,9 +573,8 @@ static void damage(struct replicas *rs, struct replica *r, struct buffer *good)
     replicas_mend(rs, topic_t, 0, offset, rest);
 }
 
-static void damage_is_known_until_it_is_mended_on_disk(void **state)
+REPLICAS_TEST(damage_is_known_until_it_is_mended_on_disk)
 {
-    (void)state;
     fail_once_over(&gate.fs);
     fail_once.alone = true;
     fail_once.thread = pthread_self();
@@ -625,24 +612,4 @@ static void damage_is_known_until_it_is_mended_on_disk(void **state)
     buffer_deinit(&good);
     replica_unref(r);
     replicas_close(rs);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_leaves_only_while_others_have_the_records),
-        cmocka_unit_test(a_follower_asks_its_leader_and_a_leader_hands_over_first),
-        cmocka_unit_test(the_rate_is_kept),
-        LOG_TEST(every_flipped_byte_is_found),
-        LOG_TEST(damaged_batches_take_no_more_of_the_leaders_than_they_need),
-        LOG_TEST(records_that_do_not_fit_are_not_taken),
-        REPLICAS_TEST(a_damaged_leader_serves_until_another_leads_and_is_mended),
-        REPLICAS_TEST(one_that_cannot_be_mended_leaves_and_begins_anew),
-        REPLICAS_TEST(a_damaged_log_without_another_copy_is_kept_and_served),
-        REPLICAS_TEST(a_topic_can_be_deleted_while_it_is_scrubbed),
-        REPLICAS_TEST(a_log_that_was_cut_before_its_first_check_is_not_damaged),
-        REPLICAS_TEST(damage_is_found_by_the_first_read_while_the_log_grows),
-        REPLICAS_TEST(damage_is_known_until_it_is_mended_on_disk),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,6 @@
 /* What a leader sends in a stream, and how much. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "replication/partition/sender.h"
+#include "tests/unit/unit.h"
 
 #define WINDOW 1000
 
@@ -15,9 +10,8 @@ static void sent(struct sender *s, struct sender_part *p, int64_t bytes, int64_t
     sender_sent(s, p, bytes, (struct read_end){end_offset, 4});
 }
 
-static void records_are_sent_until_the_window_is_full(void **state)
+TEST(records_are_sent_until_the_window_is_full)
 {
-    (void)state;
     struct sender s = {.window_bytes = WINDOW};
     struct sender_part p = {0};
     sender_told(&s, &p, STREAM_BEGINS, 10, 3);
@@ -34,9 +28,8 @@ static void records_are_sent_until_the_window_is_full(void **state)
     assert_int_equal(s.bytes, 0);
 }
 
-static void a_quiet_partition_does_not_wait_for_a_flooded_one(void **state)
+TEST(a_quiet_partition_does_not_wait_for_a_flooded_one)
 {
-    (void)state;
     struct sender s = {.window_bytes = WINDOW};
     struct sender_part flooded = {0}, quiet = {0};
     sender_told(&s, &flooded, STREAM_BEGINS, 0, -1);
@@ -51,9 +44,8 @@ static void a_quiet_partition_does_not_wait_for_a_flooded_one(void **state)
     assert_int_equal(s.bytes, 0);
 }
 
-static void the_leader_goes_back_for_a_follower_that_begins_again(void **state)
+TEST(the_leader_goes_back_for_a_follower_that_begins_again)
 {
-    (void)state;
     static const struct {
         enum stream_wish wish;
         int64_t offset;
@@ -70,9 +62,8 @@ static void the_leader_goes_back_for_a_follower_that_begins_again(void **state)
     }
 }
 
-static void without_a_stream_or_a_known_end_one_answer_has_records(void **state)
+TEST(without_a_stream_or_a_known_end_one_answer_has_records)
 {
-    (void)state;
     struct sender s = {.window_bytes = WINDOW};
     struct sender_part plain = {0}, damaged = {0};
     sender_told(&s, &plain, STREAM_NONE, 10, 3);
@@ -81,15 +72,4 @@ static void without_a_stream_or_a_known_end_one_answer_has_records(void **state)
     sender_told(&s, &damaged, STREAM_BEGINS, 10, 3);
     sent(&s, &damaged, 10, 0);
     assert_false(sender_may_send(&s, &damaged));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(records_are_sent_until_the_window_is_full),
-        cmocka_unit_test(a_quiet_partition_does_not_wait_for_a_flooded_one),
-        cmocka_unit_test(the_leader_goes_back_for_a_follower_that_begins_again),
-        cmocka_unit_test(without_a_stream_or_a_known_end_one_answer_has_records),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

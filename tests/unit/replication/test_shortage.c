@@ -27,9 +27,8 @@ static int short_sync_dir(void *arg, const char *path)
     return atomic_load(&none_left) && !only_segments ? -EMFILE : fs_real.sync_dir(arg, path);
 }
 
-static void without_descriptors_appends_are_refused_and_nothing_goes_offline(void **state)
+REPLICAS_TEST(without_descriptors_appends_are_refused_and_nothing_goes_offline)
 {
-    (void)state;
     gate.fs.open = short_open;
     gate.fs.sync_dir = short_sync_dir;
     atomic_store(&none_left, false);
@@ -71,9 +70,8 @@ static void without_descriptors_appends_are_refused_and_nothing_goes_offline(voi
 }
 
 /* The log's folder is found, but its segment cannot be opened. */
-static void a_log_that_found_no_descriptor_at_the_start_is_opened_later(void **state)
+REPLICAS_TEST(a_log_that_found_no_descriptor_at_the_start_is_opened_later)
 {
-    (void)state;
     gate.fs.open = short_open;
     gate.fs.sync_dir = short_sync_dir;
     atomic_store(&none_left, false);
@@ -174,9 +172,8 @@ static int sync_dir_needs_a_descriptor(void *arg, const char *path)
     return fail_step(FAIL_OPENS);
 }
 
-static void a_truncation_that_a_shortage_interrupted_is_finished_without_a_restart(void **state)
+REPLICAS_TEST(a_truncation_that_a_shortage_interrupted_is_finished_without_a_restart)
 {
-    (void)state;
     folder_in_memory();
     fail_once_over(&gate.fs);
     gate.fs.sync = fail_once.below.sync;
@@ -204,9 +201,8 @@ static void fail_half_way(struct replica *r, int err)
 }
 
 /* It has forgotten its ISR proposals, which the controller may still accept. */
-static void a_leader_whose_log_was_opened_again_needs_a_new_epoch(void **state)
+REPLICAS_TEST(a_leader_whose_log_was_opened_again_needs_a_new_epoch)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     assert_int_equal(take_role(rs, ME, 1), ERR_NONE);
     struct replica *r = replicas_find(rs, topic_t, 0);
@@ -219,15 +215,4 @@ static void a_leader_whose_log_was_opened_again_needs_a_new_epoch(void **state)
     assert_int_equal(take_role(rs, ME, 3), ERR_KAFKA_STORAGE_ERROR);
     replica_unref(r);
     replicas_close(rs);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        REPLICAS_TEST(a_truncation_that_a_shortage_interrupted_is_finished_without_a_restart),
-        REPLICAS_TEST(a_leader_whose_log_was_opened_again_needs_a_new_epoch),
-        REPLICAS_TEST(a_log_that_found_no_descriptor_at_the_start_is_opened_later),
-        REPLICAS_TEST(without_descriptors_appends_are_refused_and_nothing_goes_offline),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -19,9 +19,8 @@ static int64_t start_of(struct replica *r)
     return start;
 }
 
-static void deleting_records_waits_for_the_disk_and_holds_nothing_up(void **state)
+REPLICAS_TEST(deleting_records_waits_for_the_disk_and_holds_nothing_up)
 {
-    (void)state;
     checkpoint_ms = 3600000;
     gate.of = ".tmp";
     struct replicas *rs = replicas_start();
@@ -74,9 +73,8 @@ static void assert_it_has_what_was_produced(int64_t end)
     replicas_close(rs);
 }
 
-static void a_replica_that_comes_back_keeps_its_folder_from_the_former_one(void **state)
+REPLICAS_TEST(a_replica_that_comes_back_keeps_its_folder_from_the_former_one)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *former = lead_with_a_flush_that_hangs(rs);
     replicas_remove(rs, topic_t, 0);
@@ -93,9 +91,8 @@ static void a_replica_that_comes_back_keeps_its_folder_from_the_former_one(void 
     assert_it_has_what_was_produced(3);
 }
 
-static void a_new_topic_of_the_same_name_waits_for_nothing(void **state)
+REPLICAS_TEST(a_new_topic_of_the_same_name_waits_for_nothing)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct replica *former = lead_with_a_flush_that_hangs(rs);
     struct partition_config config = config_alone();
@@ -129,9 +126,8 @@ static bool is_gone(struct replicas *rs)
     return r == NULL;
 }
 
-static void a_folder_that_cannot_be_renamed_is_tried_again(void **state)
+REPLICAS_TEST(a_folder_that_cannot_be_renamed_is_tried_again)
 {
-    (void)state;
     gate.fs.rename = refusing_rename;
     struct replicas *rs = replicas_start();
     struct partition_config config = config_alone();
@@ -160,9 +156,8 @@ static bool has_recovery_point(const char *line)
     return has;
 }
 
-static void a_log_keeps_its_checkpoints_until_it_is_on_the_shelf(void **state)
+REPLICAS_TEST(a_log_keeps_its_checkpoints_until_it_is_on_the_shelf)
 {
-    (void)state;
     struct replicas *rs = replicas_start();
     struct partition_config config = config_alone();
     replica_unref(lead_with_a_flush_that_hangs(rs));
@@ -185,9 +180,8 @@ static int sync_failing_once(void *arg, struct fs_file file)
     return rc;
 }
 
-static void a_log_whose_last_flush_failed_is_not_whole_on_the_shelf(void **state)
+REPLICAS_TEST(a_log_whose_last_flush_failed_is_not_whole_on_the_shelf)
 {
-    (void)state;
     struct log_report report;
     gate.fs.sync = sync_failing_once;
     struct replicas *rs = replicas_start();
@@ -199,17 +193,4 @@ static void a_log_whose_last_flush_failed_is_not_whole_on_the_shelf(void **state
     int64_t bytes = shelf_report(rs, topic_t, 0, &report);
     replicas_close(rs);
     assert_true(bytes < 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        REPLICAS_TEST(deleting_records_waits_for_the_disk_and_holds_nothing_up),
-        REPLICAS_TEST(a_replica_that_comes_back_keeps_its_folder_from_the_former_one),
-        REPLICAS_TEST(a_new_topic_of_the_same_name_waits_for_nothing),
-        REPLICAS_TEST(a_folder_that_cannot_be_renamed_is_tried_again),
-        REPLICAS_TEST(a_log_keeps_its_checkpoints_until_it_is_on_the_shelf),
-        REPLICAS_TEST(a_log_whose_last_flush_failed_is_not_whole_on_the_shelf),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,6 @@
 /* A topic's counters while its replicas come and go. */
 #include "replication/traffic.h"
-
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/unit.h"
 
 static const struct uuid TOPIC = {{1}};
 
@@ -23,9 +18,8 @@ static uint64_t records_of_all(struct traffics *all)
 }
 
 /* Prometheus takes a smaller value for a counter reset, and adds all of it to the rate. */
-static void sums_do_not_fall_when_replicas_leave(void **state)
+TEST(sums_do_not_fall_when_replicas_leave)
 {
-    (void)state;
     struct traffics all = {0};
     traffics_init(&all);
     assert_int_equal(records_of_topic(&all), UINT64_MAX);
@@ -44,10 +38,4 @@ static void sums_do_not_fall_when_replicas_leave(void **state)
     assert_int_equal(records_of_all(&all), 9);
     traffic_unref(&all, first);
     traffics_deinit(&all);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(sums_do_not_fall_when_replicas_leave)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

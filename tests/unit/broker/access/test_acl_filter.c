@@ -1,15 +1,11 @@
 /* Which ACLs a filter matches, and which ACLs may be created. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
 #include <stdlib.h>
 
 #include "broker/core/access/acl/acl_filter.h"
 #include "proto/base/check.h"
 #include "proto/base/rng.h"
 #include "proto/base/vec.h"
+#include "tests/unit/unit.h"
 
 static struct acl make(int pattern, const char *name)
 {
@@ -27,9 +23,8 @@ static const struct acl_filter EVERYTHING = {.resource = ACL_ANY_RESOURCE,
                                              .operation = ACL_ANY_OPERATION,
                                              .permission = ACL_ANY_PERMISSION};
 
-static void names_match_by_the_type_of_pattern(void **state)
+TEST(names_match_by_the_type_of_pattern)
 {
-    (void)state;
     static const struct {
         int pattern; /* of the filter */
         const char *name;
@@ -56,9 +51,8 @@ static void names_match_by_the_type_of_pattern(void **state)
     }
 }
 
-static void every_field_matches_by_itself(void **state)
+TEST(every_field_matches_by_itself)
 {
-    (void)state;
     const struct acl acl = make(ACL_LITERAL, "t");
     struct acl_filter f = EVERYTHING;
     assert_true(acl_filter_matches(&f, &acl));
@@ -85,9 +79,8 @@ static int compare(const void *a, const void *b)
     return acl_compare(a, b);
 }
 
-static void the_range_leaves_out_nothing_that_matches(void **state)
+TEST(the_range_leaves_out_nothing_that_matches)
 {
-    (void)state;
     static const char *const NAMES[] = {"a", "aa", "ab", "b", "*"};
     struct acl acls[200];
     struct rng rng;
@@ -113,9 +106,8 @@ static void the_range_leaves_out_nothing_that_matches(void **state)
     }
 }
 
-static void an_acl_is_for_something_definite(void **state)
+TEST(an_acl_is_for_something_definite)
 {
-    (void)state;
     struct acl good = make(ACL_PREFIXED, "t"), acl;
     assert_null(acl_wrong(&good));
 #define REFUSED(field, value)                                                                      \
@@ -142,15 +134,4 @@ static void an_acl_is_for_something_definite(void **state)
     acl.resource = ACL_CLUSTER;
     acl.name = ACL_CLUSTER_NAME;
     assert_null(acl_wrong(&acl));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(names_match_by_the_type_of_pattern),
-        cmocka_unit_test(every_field_matches_by_itself),
-        cmocka_unit_test(the_range_leaves_out_nothing_that_matches),
-        cmocka_unit_test(an_acl_is_for_something_definite),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

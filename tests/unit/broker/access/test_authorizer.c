@@ -1,16 +1,11 @@
 /* Authorization decisions by ACLs. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "broker/core/access/acl/authorizer.h"
 #include "proto/base/rng.h"
 #include "proto/base/vec.h"
+#include "tests/unit/unit.h"
 
 #define ALICE "User:alice"
 
@@ -104,12 +99,11 @@ static bool some_name(const struct access_rules *rules, int asked)
     return false;
 }
 
-static void decisions_are_those_of_a_plain_search(void **state)
+TEST(decisions_are_those_of_a_plain_search)
 {
     struct acl acls[16];
     struct rng rng;
     uint64_t seed = 0;
-    (void)state;
     rng_system_bytes(&seed, sizeof(seed));
     rng_init(&rng, seed);
     print_message("seed %llu\n", (unsigned long long)seed);
@@ -141,27 +135,25 @@ static void decisions_are_those_of_a_plain_search(void **state)
     }
 
 /* KAFKA-14265: the search for prefixes must not end at a name that is not a prefix. */
-static void a_name_between_two_prefixes_hides_none(void **state)
+TEST(a_name_between_two_prefixes_hides_none)
 {
     struct acl acls[] = {TOPIC(ACL_ALLOW, ACL_PREFIXED, ACL_READ, "f", ALICE),
                          TOPIC(ACL_ALLOW, ACL_PREFIXED, ACL_READ, "fooa", "User:bob"),
                          TOPIC(ACL_ALLOW, ACL_PREFIXED, ACL_READ, "foobar", "User:bob")};
     struct access_rules rules = {acls, ARRAY_COUNT(acls), false};
     struct access_client alice = client(ALICE, "10.1.2.3");
-    (void)state;
     assert_int_equal(access_decide(&rules, &alice, ACL_TOPIC, SLICE("foobar")),
                      ACCESS(ACL_READ) | ACCESS(ACL_DESCRIBE));
     assert_int_equal(access_decide(&rules, &alice, ACL_GROUP, SLICE("foobar")), ACCESS_NOTHING);
     assert_int_equal(access_decide(&rules, &alice, ACL_TOPIC, SLICE("oo")), ACCESS_NOTHING);
 }
 
-static void a_denied_operation_takes_away_only_itself(void **state)
+TEST(a_denied_operation_takes_away_only_itself)
 {
     struct acl acls[] = {TOPIC(ACL_DENY, ACL_LITERAL, ACL_READ, "*", "User:*"),
                          TOPIC(ACL_ALLOW, ACL_LITERAL, ACL_ALL, "t", ALICE)};
     struct access_rules rules = {acls, ARRAY_COUNT(acls), false};
     struct access_client alice = client(ALICE, "10.1.2.3");
-    (void)state;
     assert_int_equal(access_decide(&rules, &alice, ACL_TOPIC, SLICE("t")),
                      ACCESS_EVERYTHING & ~ACCESS(ACL_READ));
 }
@@ -172,9 +164,8 @@ static bool covers(const char *host, const char *address)
     return access_host_covers(slice_from_text(host), &parsed);
 }
 
-static void a_host_is_an_address_or_a_network(void **state)
+TEST(a_host_is_an_address_or_a_network)
 {
-    (void)state;
     assert_true(covers("*", ""));
     assert_true(covers("10.0.0.1", "10.0.0.1"));
     assert_true(covers("10.0.0.1", "::ffff:10.0.0.1"));
@@ -189,12 +180,11 @@ static void a_host_is_an_address_or_a_network(void **state)
     assert_false(covers("localhost", "127.0.0.1"));
 }
 
-static void a_network_that_is_none_is_no_host(void **state)
+TEST(a_network_that_is_none_is_no_host)
 {
     static const char *const WRONG[] = {
         "",       "10.0.0.0/33", "10.0.0.0/", "10.0.0/8",      "10.0.0.0/x",  "10.0.0.0/8/8",
         "::/129", "/8",          "host/8",    "10.0.0.0/0008", "10.0.0.0/-1", "10.0.0.0/ 8"};
-    (void)state;
     FOR_EACH (host, WRONG, ARRAY_COUNT(WRONG)) {
         assert_false(access_host_valid(slice_from_text(*host)));
         assert_false(covers(*host, "10.0.0.0"));
@@ -204,27 +194,13 @@ static void a_network_that_is_none_is_no_host(void **state)
     assert_true(access_host_valid(SLICE("::1/128")));
 }
 
-static void super_users_are_separated_by_semicolons(void **state)
+TEST(super_users_are_separated_by_semicolons)
 {
     struct slice list = SLICE("User:CN=node1,O=Acme; User:admin ;");
-    (void)state;
     assert_true(access_is_super(list, SLICE("User:CN=node1,O=Acme")));
     assert_true(access_is_super(list, SLICE("User:admin")));
     assert_false(access_is_super(list, SLICE("User:CN=node1")));
     assert_false(access_is_super(list, SLICE("user:admin")));
     assert_false(access_is_super(list, SLICE("")));
     assert_false(access_is_super(SLICE_NULL, SLICE("")));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(decisions_are_those_of_a_plain_search),
-        cmocka_unit_test(a_name_between_two_prefixes_hides_none),
-        cmocka_unit_test(a_denied_operation_takes_away_only_itself),
-        cmocka_unit_test(a_host_is_an_address_or_a_network),
-        cmocka_unit_test(a_network_that_is_none_is_no_host),
-        cmocka_unit_test(super_users_are_separated_by_semicolons),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

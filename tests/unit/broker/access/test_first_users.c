@@ -1,12 +1,7 @@
 /* The users that a new cluster starts with. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "broker/core/access/users/first_users.h"
 #include "proto/base/vec.h"
+#include "tests/unit/unit.h"
 
 static const char *first(const char *text, struct arena *arena, struct image_user **users,
                          int32_t *count)
@@ -15,9 +10,8 @@ static const char *first(const char *text, struct arena *arena, struct image_use
 }
 
 /* The example of RFC 7677: user "user", password "pencil". */
-static void a_password_and_its_salted_form_make_the_same_credential(void **state)
+TEST(a_password_and_its_salted_form_make_the_same_credential)
 {
-    (void)state;
     struct image_user *a, *b;
     int32_t count;
     struct arena arena;
@@ -35,9 +29,8 @@ static void a_password_and_its_salted_form_make_the_same_credential(void **state
     arena_deinit(&arena);
 }
 
-static void a_cluster_may_begin_with_several_users(void **state)
+TEST(a_cluster_may_begin_with_several_users)
 {
-    (void)state;
     struct image_user *u;
     int32_t count;
     struct arena arena;
@@ -55,9 +48,8 @@ static void a_cluster_may_begin_with_several_users(void **state)
     arena_deinit(&arena);
 }
 
-static void a_list_of_users_that_is_not_valid_is_refused(void **state)
+TEST(a_list_of_users_that_is_not_valid_is_refused)
 {
-    (void)state;
     static const char *const WRONG[] = {
         "admin",
         "PLAIN=[name=a,password=b]",
@@ -84,14 +76,4 @@ static void a_list_of_users_that_is_not_valid_is_refused(void **state)
             fail_msg("taken: %s", *text);
     }
     arena_deinit(&arena);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_password_and_its_salted_form_make_the_same_credential),
-        cmocka_unit_test(a_cluster_may_begin_with_several_users),
-        cmocka_unit_test(a_list_of_users_that_is_not_valid_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,6 @@
 /* Parsing sasl.jaas.config in the forms that users write. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/core/access/sasl/jaas.h"
+#include "tests/unit/unit.h"
 
 #define PLAIN "org.apache.kafka.common.security.plain.PlainLoginModule"
 
@@ -18,10 +12,9 @@ static const char *value_of(const struct jaas *j, const char *key)
     return "";
 }
 
-static void a_module_has_options(void **state)
+TEST(a_module_has_options)
 {
     struct jaas j;
-    (void)state;
     assert_null(jaas_read(&j, PLAIN " required\n username=\"admin\" // the broker's own\n"
                                     " password='admin-secret' user_admin=admin.secret-1\n"
                                     "/* more */ user_b$ob=\"a\\\"b\\\\c\\n\\101 ;=\" ; "));
@@ -37,7 +30,7 @@ static void a_module_has_options(void **state)
     jaas_deinit(&j);
 }
 
-static void what_java_refuses_is_refused(void **state)
+TEST(what_java_refuses_is_refused)
 {
     static const char *const WRONG[] = {
         "",
@@ -55,20 +48,10 @@ static void what_java_refuses_is_refused(void **state)
         PLAIN " required a=b@c;",
         PLAIN " required; " PLAIN " required;",
     };
-    (void)state;
     FOR_EACH (wrong, WRONG, ARRAY_COUNT(WRONG)) {
         struct jaas j;
         if (jaas_read(&j, *wrong) == NULL)
             fail_msg("%s is taken", *wrong);
         jaas_deinit(&j);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_module_has_options),
-        cmocka_unit_test(what_java_refuses_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,4 @@
 /* Properties that hold for all user names, passwords and tokens. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/core/access/oauth/token.h"
 #include "broker/core/access/sasl/bearer.h"
 #include "broker/core/access/sasl/plain.h"
@@ -16,6 +9,7 @@
 #include "proto/base/rng.h"
 #include "proto/base/vec.h"
 #include "tests/unit/broker/access/tokens.h"
+#include "tests/unit/unit.h"
 
 #define SEEDS 2000
 
@@ -79,9 +73,8 @@ static bool plain_holds(struct drawn *d)
     return read && slice_equal(p.user, d->user) && slice_equal(p.password, d->password);
 }
 
-static void plain_gives_any_user_and_password_unless_the_authzid_differs(void **state)
+TEST(plain_gives_any_user_and_password_unless_the_authzid_differs)
 {
-    (void)state;
     for_all(plain_holds);
 }
 
@@ -96,9 +89,8 @@ static bool bearer_holds(struct drawn *d)
     return same;
 }
 
-static void oauthbearer_gives_any_authzid_and_the_token(void **state)
+TEST(oauthbearer_gives_any_authzid_and_the_token)
 {
-    (void)state;
     for_all(bearer_holds);
 }
 
@@ -157,9 +149,8 @@ static bool scram_holds(struct drawn *d)
     return holds;
 }
 
-static void scram_lets_in_any_user_but_not_with_one_bit_changed(void **state)
+TEST(scram_lets_in_any_user_but_not_with_one_bit_changed)
 {
-    (void)state;
     for_all(scram_holds);
 }
 
@@ -181,19 +172,7 @@ static bool token_holds(struct drawn *d)
     return holds;
 }
 
-static void a_token_that_is_cut_or_has_one_bit_changed_is_refused(void **state)
+TEST(a_token_that_is_cut_or_has_one_bit_changed_is_refused)
 {
-    (void)state;
     for_all(token_holds);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(plain_gives_any_user_and_password_unless_the_authzid_differs),
-        cmocka_unit_test(oauthbearer_gives_any_authzid_and_the_token),
-        cmocka_unit_test(scram_lets_in_any_user_but_not_with_one_bit_changed),
-        cmocka_unit_test(a_token_that_is_cut_or_has_one_bit_changed_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

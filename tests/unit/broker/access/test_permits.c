@@ -1,15 +1,10 @@
 /* A connection's cache of the authorization decisions for its client. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "broker/core/access/acl/permits.h"
 #include "proto/base/check.h"
+#include "tests/unit/unit.h"
 
 static struct acl acl = {ACL_TOPIC,  ACL_LITERAL,         ACL_READ,  ACL_ALLOW,
                          SLICE("t"), SLICE("User:alice"), SLICE("*")};
@@ -29,34 +24,31 @@ static bool reads(struct permits *p, const struct access_rules *rules, int64_t v
     return (permits_find(p, rules, version, ACL_TOPIC, name) & ACCESS(ACL_READ)) != 0;
 }
 
-static void a_changed_acl_counts_at_once(void **state)
+TEST(a_changed_acl_counts_at_once)
 {
     struct access_rules none = {0}, some = {&acl, 1, false};
     struct permits *p = alice(NULL, false);
-    (void)state;
     assert_false(reads(p, &none, 0, SLICE("t")));
     assert_true(reads(p, &some, 1, SLICE("t")));
     assert_false(reads(p, &none, 2, SLICE("t")));
     permits_free(p);
 }
 
-static void a_decision_is_made_once(void **state)
+TEST(a_decision_is_made_once)
 {
     struct access_rules none = {0}, some = {&acl, 1, false};
     struct permits *p = alice(NULL, false);
-    (void)state;
     assert_true(reads(p, &some, 1, SLICE("t")));
     assert_true(reads(p, &none, 1, SLICE("t"))); /* same version: the cached decision is used */
     assert_false((permits_find(p, &none, 1, ACL_GROUP, SLICE("t")) & ACCESS(ACL_READ)) != 0);
     permits_free(p);
 }
 
-static void memory_is_bounded_and_long_names_are_right(void **state)
+TEST(memory_is_bounded_and_long_names_are_right)
 {
     struct access_rules some = {&acl, 1, false};
     struct permits *p = alice(NULL, false);
     char name[1000];
-    (void)state;
     for (int i = 0; i < 5000; i++) {
         int size = snprintf(name, sizeof(name), "topic-%d", i);
         assert_false(reads(p, &some, 1, slice_of(name, (size_t)size)));
@@ -70,11 +62,10 @@ static void memory_is_bounded_and_long_names_are_right(void **state)
     permits_free(p);
 }
 
-static void super_users_and_nodes_may_do_everything(void **state)
+TEST(super_users_and_nodes_may_do_everything)
 {
     struct access_rules none = {0};
     struct permits *super = alice("User:bob;User:alice", false), *node = alice(NULL, true);
-    (void)state;
     assert_int_equal(permits_find(super, &none, 0, ACL_CLUSTER, ACL_CLUSTER_NAME),
                      ACCESS_EVERYTHING);
     assert_int_equal(permits_find(node, &none, 0, ACL_CLUSTER, ACL_CLUSTER_NAME),
@@ -83,11 +74,10 @@ static void super_users_and_nodes_may_do_everything(void **state)
     permits_free(node);
 }
 
-static void a_refusal_is_new_once_for_each_operation(void **state)
+TEST(a_refusal_is_new_once_for_each_operation)
 {
     struct access_rules some = {&acl, 1, false};
     struct permits *p = alice(NULL, false);
-    (void)state;
     assert_true(reads(p, &some, 1, SLICE("t")));
     assert_true(permits_note_refusal(p, ACL_TOPIC, SLICE("t"), ACL_WRITE));
     assert_false(permits_note_refusal(p, ACL_TOPIC, SLICE("t"), ACL_WRITE));
@@ -96,13 +86,12 @@ static void a_refusal_is_new_once_for_each_operation(void **state)
     permits_free(p);
 }
 
-static void a_client_cannot_fill_the_log(void **state)
+TEST(a_client_cannot_fill_the_log)
 {
     struct access_rules none = {0};
     struct permits *p = alice(NULL, false);
     char name[1000] = {0};
     int logged = 0;
-    (void)state;
     for (int i = 0; i < 5000; i++) {
         size_t size = i % 2 == 0 ? sizeof(name) : 8;
         snprintf(name, sizeof(name), "%d", i);
@@ -113,17 +102,4 @@ static void a_client_cannot_fill_the_log(void **state)
     assert_false(reads(p, &none, 2, SLICE("t")));
     assert_true(permits_note_refusal(p, ACL_TOPIC, SLICE("t"), ACL_READ));
     permits_free(p);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_changed_acl_counts_at_once),
-        cmocka_unit_test(a_decision_is_made_once),
-        cmocka_unit_test(memory_is_bounded_and_long_names_are_right),
-        cmocka_unit_test(super_users_and_nodes_may_do_everything),
-        cmocka_unit_test(a_refusal_is_new_once_for_each_operation),
-        cmocka_unit_test(a_client_cannot_fill_the_log),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

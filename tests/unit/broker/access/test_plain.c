@@ -1,18 +1,11 @@
 /* PLAIN messages, byte by byte. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/core/access/sasl/plain.h"
 #include "proto/base/vec.h"
+#include "tests/unit/unit.h"
 
-static void user_and_password_are_read(void **state)
+TEST(user_and_password_are_read)
 {
     struct plain p;
-    (void)state;
     assert_true(plain_read(SLICE("\0alice\0secret"), &p));
     assert_true(slice_equals_text(p.user, "alice"));
     assert_true(slice_equals_text(p.password, "secret"));
@@ -20,7 +13,7 @@ static void user_and_password_are_read(void **state)
     assert_true(slice_equals_text(p.password, "p\xc3\xa4ss,=w"));
 }
 
-static void other_messages_are_refused(void **state)
+TEST(other_messages_are_refused)
 {
     static const struct slice WRONG[] = {
         {(const uint8_t *)"", 0},        {(const uint8_t *)"\0", 1},
@@ -29,18 +22,8 @@ static void other_messages_are_refused(void **state)
         {(const uint8_t *)"\0a", 2},     {(const uint8_t *)"\0a\0p\0", 5},
         {(const uint8_t *)"b\0a\0p", 5}, /* one user acts as another */
     };
-    (void)state;
     struct plain p;
     for (size_t i = 0; i < ARRAY_COUNT(WRONG); i++)
         if (plain_read(WRONG[i], &p))
             fail_msg("message %zu is taken", i);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(user_and_password_are_read),
-        cmocka_unit_test(other_messages_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

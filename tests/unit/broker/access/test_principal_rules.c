@@ -1,14 +1,9 @@
 /* ssl.principal.mapping.rules. The results are those of Kafka's SslPrincipalMapper. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <stdlib.h>
 
 #include "broker/core/access/principal_rules.h"
 #include "proto/base/vec.h"
+#include "tests/unit/unit.h"
 
 /* `name` is NULL if no rule matches. */
 static void assert_name(const char *text, const char *subject, const char *name)
@@ -26,12 +21,11 @@ static void assert_name(const char *text, const char *subject, const char *name)
     principal_rules_free(rules);
 }
 
-static void the_first_rule_that_matches_counts(void **state)
+TEST(the_first_rule_that_matches_counts)
 {
     static const char RULES[] = "RULE:^CN=(.*?),OU=ServiceUsers.*$/$1/, "
                                 "RULE:^CN=(.*?),OU=(.*?),O=(.*?),L=(.*?)$/$1@$2/L,"
                                 "RULE:^.*[Cc][Nn]=([a-zA-Z0-9.]*).*$/$1/U , DEFAULT";
-    (void)state;
     assert_name(RULES, "CN=Duke,OU=ServiceUsers,O=Org,C=US", "Duke");
     assert_name(RULES, "CN=Duke,OU=JavaSoft,O=Sun,L=Berlin", "duke@javasoft");
     assert_name(RULES, "OU=JavaSoft,CN=duke", "DUKE");
@@ -41,18 +35,16 @@ static void the_first_rule_that_matches_counts(void **state)
     assert_name("RULE:CN=(.*)/$1/U", "CN=müller", "MÜLLER");
 }
 
-static void a_subject_without_a_rule_has_no_name(void **state)
+TEST(a_subject_without_a_rule_has_no_name)
 {
-    (void)state;
     assert_name("RULE:^CN=(.*?),O=Acme$/$1/", "CN=web,O=Other", NULL);
     assert_name("RULE:CN=web/web/", "CN=web2", NULL); /* the whole subject has to match */
     assert_name("RULE:CN=web\\.acme/x/", "CN=webxacme", NULL);
     assert_name("RULE:(a+)+b/x/", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaac", NULL);
 }
 
-static void replacements_are_those_of_java(void **state)
+TEST(replacements_are_those_of_java)
 {
-    (void)state;
     assert_name("RULE:CN=(.*)/$1\\/$1-$2/", "CN=web", "web/web-$2");
     assert_name("RULE:CN=(.*)/$10/", "CN=web", "web0");
     assert_name("RULE:CN=(.*)/\\$1/", "CN=web", "$1");
@@ -60,13 +52,12 @@ static void replacements_are_those_of_java(void **state)
     assert_name("RULE:.*/x/", "CN=web", "xx"); /* replaceAll() finds the empty end, too */
 }
 
-static void a_rule_that_cannot_be_read_is_refused(void **state)
+TEST(a_rule_that_cannot_be_read_is_refused)
 {
     static const char *const WRONG[] = {
         "default",    "RULE:a",    "RULE:a/b",        "RULE:a/b/X",          "RULE:(/b/",
         "RULE:a/$x/", "RULE/a/b/", "DEFAULT DEFAULT", "RULE:a/b/L,RULE:c/d", "CN=web",
     };
-    (void)state;
     FOR_EACH (wrong, WRONG, ARRAY_COUNT(WRONG))
         if (principal_rules_new(*wrong) != NULL)
             fail_msg("%s is taken", *wrong);
@@ -85,12 +76,11 @@ static void assert_kerberos(const char *text, const char *principal, const char 
     principal_rules_free(rules);
 }
 
-static void kerberos_rules_are_those_of_kafka(void **state)
+TEST(kerberos_rules_are_those_of_kafka)
 {
     static const char RULES[] =
         "RULE:[1:$1@$0](App\\..*@OTHER)s/App\\.(.*)@.*/$1/, "
         "RULE:[2:$1;$2](.*;admin)s/;.*/-root//U, RULE:[2:$1](Web)/L,DEFAULT";
-    (void)state;
     assert_kerberos(RULES, "App.shop@OTHER", "shop");
     assert_kerberos(RULES, "joe/admin@OTHER", "JOE-ROOT");
     assert_kerberos(RULES, "Web/host@OTHER", "web");
@@ -114,16 +104,4 @@ static void kerberos_rules_are_those_of_kafka(void **state)
     FOR_EACH (wrong, WRONG, ARRAY_COUNT(WRONG))
         if (principal_rules_new_kerberos(*wrong) != NULL)
             fail_msg("%s is taken", *wrong);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_first_rule_that_matches_counts),
-        cmocka_unit_test(a_subject_without_a_rule_has_no_name),
-        cmocka_unit_test(replacements_are_those_of_java),
-        cmocka_unit_test(a_rule_that_cannot_be_read_is_refused),
-        cmocka_unit_test(kerberos_rules_are_those_of_kafka),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

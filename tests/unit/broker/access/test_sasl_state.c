@@ -1,15 +1,9 @@
 /* Which requests a client may send while it logs in. The rows follow Kafka's
  * SaslServerAuthenticator. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/core/access/sasl/sasl_state.h"
 #include "proto/base/vec.h"
 #include "proto/messages.h"
+#include "tests/unit/unit.h"
 
 #define VERSIONS                                                                                   \
     {                                                                                              \
@@ -48,7 +42,7 @@
         .key = 999, .version = 0                                                                   \
     }
 
-static void a_request_is_admitted_by_the_state(void **state)
+TEST(a_request_is_admitted_by_the_state)
 {
     static const struct {
         enum sasl_state state;
@@ -81,7 +75,6 @@ static void a_request_is_admitted_by_the_state(void **state)
         {SASL_READY, HANDSHAKE, SASL_REFUSE},
         {SASL_READY, TOKEN, SASL_REFUSE},
     };
-    (void)state;
     for (size_t i = 0; i < ARRAY_COUNT(ROWS); i++) {
         const struct sasl_session s = {.state = ROWS[i].state, .age_ms = 5000};
         if (sasl_admit(&s, &ROWS[i].request) != ROWS[i].verdict)
@@ -89,7 +82,7 @@ static void a_request_is_admitted_by_the_state(void **state)
     }
 }
 
-static void an_answer_leads_to_the_next_state(void **state)
+TEST(an_answer_leads_to_the_next_state)
 {
     static const struct {
         enum sasl_state state;
@@ -119,7 +112,6 @@ static void an_answer_leads_to_the_next_state(void **state)
         {SASL_READY, METADATA, ERR_NONE, false, {SASL_READY, false, false}},
         {SASL_READY, VERSIONS, ERR_NONE, false, {SASL_READY, false, false}},
     };
-    (void)state;
     for (size_t i = 0; i < ARRAY_COUNT(ROWS); i++) {
         const struct sasl_session s = {.state = ROWS[i].state};
         struct sasl_outcome got =
@@ -130,11 +122,10 @@ static void an_answer_leads_to_the_next_state(void **state)
     }
 }
 
-static void a_session_that_ends_can_be_renewed(void **state)
+TEST(a_session_that_ends_can_be_renewed)
 {
     const struct sasl_request handshake = HANDSHAKE, token = TOKEN, metadata = METADATA;
     struct sasl_session s = {.state = SASL_READY, .age_ms = 999, .end_ms = 60000};
-    (void)state;
     assert_int_equal(sasl_admit(&s, &handshake), SASL_REFUSE); /* too early */
     s.age_ms = 1000;
     assert_int_equal(sasl_admit(&s, &handshake), SASL_SERVE);
@@ -149,14 +140,4 @@ static void a_session_that_ends_can_be_renewed(void **state)
         sasl_served(&s, &handshake, ERR_UNSUPPORTED_SASL_MECHANISM, false);
     assert_int_equal(refused.next, SASL_READY);
     assert_false(refused.close);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_request_is_admitted_by_the_state),
-        cmocka_unit_test(an_answer_leads_to_the_next_state),
-        cmocka_unit_test(a_session_that_ends_can_be_renewed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

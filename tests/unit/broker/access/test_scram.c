@@ -1,11 +1,5 @@
 /* SCRAM messages, byte by byte. The first login is the example of RFC 7677; the other values were
  * computed with Python's hashlib. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -14,6 +8,7 @@
 #include "coord/image/image_internal.h"
 #include "proto/base/base64.h"
 #include "proto/base/vec.h"
+#include "tests/unit/unit.h"
 
 #define CLIENT "rOprNGfwEbeRWgbNEkqO"
 #define SERVER "%hvYDpWUa2RaTCAfuxFIlj)hNlF$k0"
@@ -84,7 +79,9 @@ static bool end(struct kit *k, const char *message)
     return scram_server_end(&k->scram, slice_from_text(message), &k->out);
 }
 
-static void the_example_of_the_rfc_logs_in(void **state)
+#define KIT_TEST(name) TEST_WITH(name, kit_init, kit_deinit)
+
+KIT_TEST(the_example_of_the_rfc_logs_in)
 {
     struct kit *k = *state;
     begin(k, SCRAM_SHA_256, "n,,n=user,r=" CLIENT);
@@ -94,14 +91,14 @@ static void the_example_of_the_rfc_logs_in(void **state)
 }
 
 /* librdkafka does this before version 2.6.1, and Debian 12 has 2.0.2. */
-static void a_client_may_repeat_its_own_nonce(void **state)
+KIT_TEST(a_client_may_repeat_its_own_nonce)
 {
     struct kit *k = *state;
     begin(k, SCRAM_SHA_256, "n,,n=user,r=" CLIENT);
     assert_true(end(k, "c=biws,r=" CLIENT NONCE ",p=1Y75+q7XaCGJj/r6vyQWwoNxSzV5ksS8xhp5Lqyriec="));
 }
 
-static void sha_512_has_its_own_keys(void **state)
+KIT_TEST(sha_512_has_its_own_keys)
 {
     struct kit *k = *state;
     begin(k, SCRAM_SHA_512, "n,,n=user,r=" CLIENT);
@@ -113,7 +110,7 @@ static void sha_512_has_its_own_keys(void **state)
                "R7N7Zw==");
 }
 
-static void a_name_may_have_commas_and_an_authzid(void **state)
+KIT_TEST(a_name_may_have_commas_and_an_authzid)
 {
     struct kit *k = *state;
     begin(k, SCRAM_SHA_256, "n,a=a=2Cb=3Dc,n=a=2Cb=3Dc,r=" CLIENT);
@@ -122,7 +119,7 @@ static void a_name_may_have_commas_and_an_authzid(void **state)
     assert_out(k, "v=1hoPX7lTNdVXdfu1egJchfhqpZEVppY9r4DwUng2TAE=");
 }
 
-static void first_messages_that_are_refused(void **state)
+KIT_TEST(first_messages_that_are_refused)
 {
     static const char *const WRONG[] = {
         "",
@@ -142,7 +139,6 @@ static void first_messages_that_are_refused(void **state)
         "n,a=admin,n=user,r=abc", /* one user acts as another */
         "n,,m=x,n=user,r=abc",    /* a mandatory extension */
     };
-    (void)state;
     for (size_t i = 0; i < ARRAY_COUNT(WRONG); i++) {
         struct scram_server s = {0};
         if (scram_server_begin(&s, SCRAM_SHA_256, slice_from_text(WRONG[i])))
@@ -151,7 +147,7 @@ static void first_messages_that_are_refused(void **state)
     }
 }
 
-static void last_messages_that_are_refused(void **state)
+KIT_TEST(last_messages_that_are_refused)
 {
     static const char *const WRONG[] = {
         "",
@@ -182,10 +178,9 @@ static void assert_salt(const uint8_t *random, const char *wanted)
     assert_true(slice_equals_text(slice_of(salt, size), wanted));
 }
 
-static void a_salt_is_a_number_of_130_bits_in_base_36(void **state)
+KIT_TEST(a_salt_is_a_number_of_130_bits_in_base_36)
 {
     uint8_t random[SCRAM_SALT_RANDOM] = {0};
-    (void)state;
     assert_salt(random, "0");
     for (size_t i = 0; i < sizeof(random); i++)
         random[i] = (uint8_t)(0x10 + i);
@@ -196,7 +191,7 @@ static void a_salt_is_a_number_of_130_bits_in_base_36(void **state)
 
 /* Kafka's tools make salts from 130-bit numbers in base 36. So a salt of 26 digits begins with a 1,
  * and most salts are shorter. */
-static void made_up_salts_look_like_those_of_kafka(void **state)
+KIT_TEST(made_up_salts_look_like_those_of_kafka)
 {
     struct kit *k = *state;
     int shorter = 0;
@@ -220,7 +215,7 @@ static void made_up_salts_look_like_those_of_kafka(void **state)
 }
 
 /* A client cannot find out which users exist: an unknown user gets a salt, always the same one. */
-static void an_unknown_user_looks_like_a_known_one(void **state)
+KIT_TEST(an_unknown_user_looks_like_a_known_one)
 {
     struct kit *k = *state;
     struct buffer first = {0};
@@ -252,21 +247,4 @@ static void an_unknown_user_looks_like_a_known_one(void **state)
     buffer_deinit(&first);
     buffer_deinit(&message);
     buffer_deinit(&course);
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, kit_init, kit_deinit)
-    const struct CMUnitTest tests[] = {
-        TEST(the_example_of_the_rfc_logs_in),
-        TEST(a_client_may_repeat_its_own_nonce),
-        TEST(sha_512_has_its_own_keys),
-        TEST(a_name_may_have_commas_and_an_authzid),
-        TEST(first_messages_that_are_refused),
-        TEST(last_messages_that_are_refused),
-        TEST(an_unknown_user_looks_like_a_known_one),
-        TEST(made_up_salts_look_like_those_of_kafka),
-        TEST(a_salt_is_a_number_of_130_bits_in_base_36),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,16 +1,11 @@
 /* JSON Web Tokens, made with OpenSSL's command line, and the first message of OAUTHBEARER. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <stdlib.h>
 
 #include "broker/core/access/oauth/token.h"
 #include "broker/core/access/sasl/bearer.h"
 #include "proto/base/vec.h"
 #include "tests/unit/broker/access/tokens.h"
+#include "tests/unit/unit.h"
 
 static const struct token_rules RULES = {.issuer = "https://issuer.test",
                                          .audience = "other-one, millrace",
@@ -39,10 +34,9 @@ static void assert_wrong(const char *text, int64_t now_s, const char *reason)
     free(user);
 }
 
-static void a_good_token_has_a_user_and_an_end(void **state)
+TEST(a_good_token_has_a_user_and_an_end)
 {
     static const char *const TOKENS[] = {GOOD, GOOD_PS, GOOD_ES};
-    (void)state;
     FOR_EACH (text, TOKENS, ARRAY_COUNT(TOKENS)) {
         char *user;
         struct token_result r = check(*text, 1500, &user);
@@ -54,10 +48,9 @@ static void a_good_token_has_a_user_and_an_end(void **state)
     }
 }
 
-static void who_signed_it_is_checked(void **state)
+TEST(who_signed_it_is_checked)
 {
     static const char FORGED[] = "the token's signature is wrong";
-    (void)state;
     assert_wrong(NONE, 1500, FORGED);
     assert_wrong(HMAC, 1500, FORGED); /* with the public key as the secret */
     assert_wrong(OTHER_KEY, 1500, FORGED);
@@ -71,9 +64,8 @@ static void who_signed_it_is_checked(void **state)
     free(changed);
 }
 
-static void what_it_says_is_checked(void **state)
+TEST(what_it_says_is_checked)
 {
-    (void)state;
     assert_wrong(ISSUER, 1500, "the token is from another issuer");
     assert_wrong(AUDIENCE, 1500, "the token is for another audience");
     assert_wrong(NO_AUDIENCE, 1500, "the token is for another audience");
@@ -91,11 +83,10 @@ static void what_it_says_is_checked(void **state)
     free(user);
 }
 
-static void what_is_no_token_is_refused(void **state)
+TEST(what_is_no_token_is_refused)
 {
     static const char *const WRONG[] = {"",      ".",        "..",         "...",
                                         "a.b.c", "e30.e30.", "e30.e30.!!", "W10.W10.AA"};
-    (void)state;
     FOR_EACH (wrong, WRONG, ARRAY_COUNT(WRONG)) {
         char *user;
         assert_non_null(check(*wrong, 1500, &user).wrong);
@@ -103,7 +94,7 @@ static void what_is_no_token_is_refused(void **state)
     }
 }
 
-static void a_set_without_a_usable_key_is_refused(void **state)
+TEST(a_set_without_a_usable_key_is_refused)
 {
     static const char *const WRONG[] = {
         "",
@@ -114,13 +105,12 @@ static void a_set_without_a_usable_key_is_refused(void **state)
         "{\"keys\":[{\"kty\":\"RSA\",\"e\":\"AQAB\",\"n\":\"u7w\"}]}", /* too short */
         "{\"keys\":[{\"kty\":\"EC\",\"crv\":\"P-256\",\"x\":\"AAAA\",\"y\":\"AAAA\"}]}",
     };
-    (void)state;
     FOR_EACH (wrong, WRONG, ARRAY_COUNT(WRONG))
         if (token_keys_read(slice_from_text(*wrong)) != NULL)
             fail_msg("%s is taken", *wrong);
 }
 
-static void a_message_has_a_token(void **state)
+TEST(a_message_has_a_token)
 {
     static const char *const GOOD_ONES[] = {
         "n,,\1auth=Bearer a.b.c\1\1",
@@ -142,7 +132,6 @@ static void a_message_has_a_token(void **state)
         "n,,\1auth=Bearer a\1\1x",
     };
     struct bearer b;
-    (void)state;
     FOR_EACH (good, GOOD_ONES, ARRAY_COUNT(GOOD_ONES)) {
         assert_true(bearer_read(slice_from_text(*good), &b));
         assert_true(slice_equals_text(b.token, "a.b.c"));
@@ -156,17 +145,4 @@ static void a_message_has_a_token(void **state)
             fail_msg("message %zu is taken", i);
         bearer_deinit(&b);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_good_token_has_a_user_and_an_end),
-        cmocka_unit_test(who_signed_it_is_checked),
-        cmocka_unit_test(what_it_says_is_checked),
-        cmocka_unit_test(what_is_no_token_is_refused),
-        cmocka_unit_test(a_set_without_a_usable_key_is_refused),
-        cmocka_unit_test(a_message_has_a_token),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

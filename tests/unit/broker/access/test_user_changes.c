@@ -1,12 +1,7 @@
 /* The changes that an AlterUserScramCredentials request asks for, user by user. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "broker/core/access/users/scram_keys.h"
 #include "broker/core/access/users/user_changes.h"
+#include "tests/unit/unit.h"
 
 static const uint8_t SALTED[SCRAM_HASH_MAX] = {1, 2, 3};
 
@@ -22,9 +17,8 @@ static upsertion set(const char *name, int mechanism, int32_t iterations)
                        .salted_password = slice_of(SALTED, mechanism == SCRAM_SHA_512 ? 64 : 32)};
 }
 
-static void each_user_has_his_first_error_and_the_others_are_done(void **state)
+TEST(each_user_has_his_first_error_and_the_others_are_done)
 {
-    (void)state;
     deletion gone[] = {{SLICE("a"), SCRAM_SHA_256}, {SLICE("b"), SCRAM_SHA_256}, {SLICE("c"), 3}};
     upsertion sets[] = {set("b", SCRAM_SHA_256, 4096),  set("", SCRAM_SHA_256, 4096),
                         set("c", SCRAM_SHA_256, 4096),  set("d", SCRAM_SHA_256, 4095),
@@ -58,9 +52,8 @@ static void each_user_has_his_first_error_and_the_others_are_done(void **state)
     arena_deinit(&arena);
 }
 
-static void both_mechanisms_of_a_user_change_together(void **state)
+TEST(both_mechanisms_of_a_user_change_together)
 {
-    (void)state;
     upsertion sets[] = {set("a", SCRAM_SHA_256, 4096), set("a", SCRAM_SHA_512, 8192),
                         set("b", SCRAM_SHA_256, 4096), set("b", SCRAM_SHA_512, 1)};
     struct alter_user_scram_credentials_request in = {.upsertions = sets, .upsertions_count = 4};
@@ -77,13 +70,4 @@ static void both_mechanisms_of_a_user_change_together(void **state)
     assert_false(slice_equal(c[0].users[1].credential.stored_key, slice_of(SALTED, 64)));
     assert_false(slice_equal(c[0].users[1].credential.server_key, slice_of(SALTED, 64)));
     arena_deinit(&arena);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_user_has_his_first_error_and_the_others_are_done),
-        cmocka_unit_test(both_mechanisms_of_a_user_change_together),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,6 @@
 /* Where a restored log ends. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "broker/features/backup/cut.h"
+#include "tests/unit/unit.h"
 
 #define TAKEN_MS 1000
 #define REFUSED  (-1)
@@ -61,16 +56,14 @@ static int64_t kept(enum txn_state state, int8_t version, int64_t cleaned, const
     return loses ? REFUSED : cut.end_offset;
 }
 
-static void plain_records_and_finished_transactions_stay(void **state)
+TEST(plain_records_and_finished_transactions_stay)
 {
-    (void)state;
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "p0 r5 p0 m5 p0"), 5);
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 0, "r4 M5 p0"), 3);
 }
 
-static void later_transaction_goes_from_its_first_record_on(void **state)
+TEST(later_transaction_goes_from_its_first_record_on)
 {
-    (void)state;
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "r5 m5 p0 r5 p0"), 3);
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "r5 m5 r5 M5 p0"), 2);
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 0, "r4 m5 r5 m6 p0"), 2);
@@ -78,16 +71,14 @@ static void later_transaction_goes_from_its_first_record_on(void **state)
     assert_int_equal(kept(TXN_EMPTY, 1, 0, "p0 n0 N0"), 1);
 }
 
-static void open_transaction_loses_its_marker_and_is_left_to_its_coordinator(void **state)
+TEST(open_transaction_loses_its_marker_and_is_left_to_its_coordinator)
 {
-    (void)state;
     assert_int_equal(kept(TXN_ONGOING, 1, 0, "r5 p0 M5 p0"), 2);
     assert_int_equal(kept(TXN_ONGOING, 2, 0, "r5 p0 m6 p0"), 2);
 }
 
-static void decided_transaction_keeps_its_records_before_its_marker_is_written(void **state)
+TEST(decided_transaction_keeps_its_records_before_its_marker_is_written)
 {
-    (void)state;
     assert_int_equal(kept(TXN_PREPARE_COMMIT, 1, 0, "r5 s6 r5 p0"), 4);
     assert_int_equal(kept(TXN_PREPARE_COMMIT, 2, 0, "r3 m4 r4 p0"), 4);
     /* Its coordinator writes the marker again, which would commit the next records. */
@@ -95,30 +86,26 @@ static void decided_transaction_keeps_its_records_before_its_marker_is_written(v
     assert_int_equal(kept(TXN_PREPARE_COMMIT, 1, 0, "r5 m5 r5 p0"), 2);
 }
 
-static void compacted_records_stay(void **state)
+TEST(compacted_records_stay)
 {
-    (void)state;
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 1, "r5 M6 r6 M7"), 2);
 }
 
-static void overlapping_transactions_do_not_pull_the_cut_into_compacted_records(void **state)
+TEST(overlapping_transactions_do_not_pull_the_cut_into_compacted_records)
 {
-    (void)state;
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 3, "p0 r5 p0 n0 M6"), REFUSED);
 }
 
-static void marker_that_names_its_transaction_needs_no_clock(void **state)
+TEST(marker_that_names_its_transaction_needs_no_clock)
 {
-    (void)state;
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "r5 s6 r5 s7 p0"), 5);
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "r5 s7 p0 r5 s8 p0"), 3);
     assert_int_equal(kept(TXN_PREPARE_COMMIT, 1, 0, "r5 s7 p0"), 3);
     assert_int_equal(kept(TXN_ONGOING, 1, 0, "r5 s6 r5 p0 s7 p0"), 4);
 }
 
-static void older_marker_stays_if_any_witness_says_so(void **state)
+TEST(older_marker_stays_if_any_witness_says_so)
 {
-    (void)state;
     const struct witness usual = witness;
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "r5 F5 p0"), 3);
     witness.written_ms = TAKEN_MS - 100;
@@ -132,28 +119,11 @@ static void older_marker_stays_if_any_witness_says_so(void **state)
     witness = usual;
 }
 
-static void marker_of_a_failover_stays_without_its_records(void **state)
+TEST(marker_of_a_failover_stays_without_its_records)
 {
-    (void)state;
     witness.own_epoch = 3;
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 0, "N1 M9 p0 r4 M5"), 5);
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 0, "N1 p0 r6 M7"), 2);
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "s8 p0"), 0);
     witness.own_epoch = 0;
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(plain_records_and_finished_transactions_stay),
-        cmocka_unit_test(later_transaction_goes_from_its_first_record_on),
-        cmocka_unit_test(open_transaction_loses_its_marker_and_is_left_to_its_coordinator),
-        cmocka_unit_test(decided_transaction_keeps_its_records_before_its_marker_is_written),
-        cmocka_unit_test(compacted_records_stay),
-        cmocka_unit_test(marker_that_names_its_transaction_needs_no_clock),
-        cmocka_unit_test(marker_of_a_failover_stays_without_its_records),
-        cmocka_unit_test(older_marker_stays_if_any_witness_says_so),
-        cmocka_unit_test(overlapping_transactions_do_not_pull_the_cut_into_compacted_records),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,9 @@
 /* Which old files a backup reads. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "broker/features/backup/inherit.h"
+#include "tests/unit/unit.h"
 
-static void each_tail_is_read_in_turn_also_while_the_backup_grows(void **state)
+TEST(each_tail_is_read_in_turn_also_while_the_backup_grows)
 {
-    (void)state;
     for (int64_t id = 0; id < 100; id++)
         for (int64_t first = 1; first < 30; first++) {
             int reads = 0;
@@ -19,9 +13,8 @@ static void each_tail_is_read_in_turn_also_while_the_backup_grows(void **state)
         }
 }
 
-static void a_small_backup_is_read_whole_and_a_large_one_in_parts(void **state)
+TEST(a_small_backup_is_read_whole_and_a_large_one_in_parts)
 {
-    (void)state;
     int small = 0, large = 0;
     for (int64_t id = 0; id < 80; id++) {
         small += inherit_reads_all(id, 5, 1 << 20);
@@ -29,13 +22,4 @@ static void a_small_backup_is_read_whole_and_a_large_one_in_parts(void **state)
     }
     assert_int_equal(small, 80);
     assert_int_equal(large, 80 / INHERIT_TURNS);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_tail_is_read_in_turn_also_while_the_backup_grows),
-        cmocka_unit_test(a_small_backup_is_read_whole_and_a_large_one_in_parts),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,6 @@
 /* Brokers that left a moment ago. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "broker/core/cluster/departures.h"
+#include "tests/unit/unit.h"
 
 /* Notes an image that has only broker 7. */
 static void note(struct departures *d, bool fenced, int64_t now_ms)
@@ -16,9 +11,8 @@ static void note(struct departures *d, bool fenced, int64_t now_ms)
     departures_note(d, &img, now_ms);
 }
 
-static void fenced_broker_is_recent_for_a_while(void **state)
+TEST(fenced_broker_is_recent_for_a_while)
 {
-    (void)state;
     struct departures *d = departures_new();
     note(d, false, 1000);
     assert_false(departures_recent(d, 7, 1000));
@@ -30,9 +24,8 @@ static void fenced_broker_is_recent_for_a_while(void **state)
     departures_free(d);
 }
 
-static void broker_that_came_back_has_not_left(void **state)
+TEST(broker_that_came_back_has_not_left)
 {
-    (void)state;
     struct departures *d = departures_new();
     note(d, false, 1000);
     note(d, true, 2000);
@@ -43,22 +36,11 @@ static void broker_that_came_back_has_not_left(void **state)
     departures_free(d);
 }
 
-static void broker_that_was_never_active_did_not_leave(void **state)
+TEST(broker_that_was_never_active_did_not_leave)
 {
-    (void)state;
     struct departures *d = departures_new();
     note(d, true, 1000);
     assert_false(departures_recent(d, 7, 1000));
     assert_false(departures_recent(d, 8, 1000));
     departures_free(d);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(fenced_broker_is_recent_for_a_while),
-        cmocka_unit_test(broker_that_came_back_has_not_left),
-        cmocka_unit_test(broker_that_was_never_active_did_not_leave),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -24,11 +24,10 @@ static enum first_topic_step decide(const struct image *img, const char *entry,
     return step;
 }
 
-static void all_but_the_name_may_be_left_out(void **state)
+TEST(all_but_the_name_may_be_left_out)
 {
     struct slice list = SLICE("orders:6:3, events:1:1:compact ,plain,half::2");
     struct first_topic t;
-    (void)state;
     assert_int_equal(first_topic_next(&list, &t), 1);
     assert_true(slice_equals_text(t.name, "orders"));
     assert_int_equal(t.partitions, 6);
@@ -45,11 +44,10 @@ static void all_but_the_name_may_be_left_out(void **state)
     assert_int_equal(first_topic_next(&list, &t), 0);
 }
 
-static void both_policies_belong_to_one_topic(void **state)
+TEST(both_policies_belong_to_one_topic)
 {
     struct slice list = SLICE("events:1:1:delete, compact,delete:2");
     struct first_topic t;
-    (void)state;
     assert_int_equal(first_topic_next(&list, &t), 1);
     assert_true(slice_equals_text(t.policy, "compact,delete"));
     assert_int_equal(first_topic_next(&list, &t), 1);
@@ -57,12 +55,11 @@ static void both_policies_belong_to_one_topic(void **state)
     assert_int_equal(first_topic_next(&list, &t), 0);
 }
 
-static void what_is_no_topic_stops_the_start(void **state)
+TEST(what_is_no_topic_stops_the_start)
 {
     static const char *const WRONG[] = {
         "a b:1:1",         "a:0",       "a:1:0", "a:x",        "a:1:1:gzip", "a:-1",
         "a:1:1:compact:x", "a:1:40000", ":1:1",  "a:10000000", "a;b"};
-    (void)state;
     FOR_EACH (text, WRONG, ARRAY_COUNT(WRONG)) {
         struct slice list = slice_from_text(*text);
         struct first_topic t;
@@ -71,11 +68,10 @@ static void what_is_no_topic_stops_the_start(void **state)
     }
 }
 
-static void topic_is_created_when_there_are_enough_brokers(void **state)
+TEST(topic_is_created_when_there_are_enough_brokers)
 {
     struct kit k;
     struct create_topic c;
-    (void)state;
     kit_init(&k);
     kit_level(&k, LEVEL_NOW);
     kit_brokers(&k, 1);
@@ -91,12 +87,11 @@ static void topic_is_created_when_there_are_enough_brokers(void **state)
     kit_deinit(&k);
 }
 
-static void topic_that_was_deleted_stays_deleted(void **state)
+TEST(topic_that_was_deleted_stays_deleted)
 {
     struct kit k;
     struct create_topic c;
     struct command_config_op op = {FIRST_TOPICS_MADE, CONFIG_APPEND, SLICE("a,b")};
-    (void)state;
     kit_init(&k);
     kit_level(&k, LEVEL_NOW);
     kit_brokers(&k, 1);
@@ -123,10 +118,9 @@ static bool differs(const struct image *img, const char *entry)
     return first_topic_differs(img, &topic);
 }
 
-static void only_what_the_list_names_can_differ(void **state)
+TEST(only_what_the_list_names_can_differ)
 {
     struct kit k;
-    (void)state;
     kit_init(&k);
     kit_level(&k, LEVEL_NOW);
     kit_brokers(&k, 2);
@@ -140,10 +134,9 @@ static void only_what_the_list_names_can_differ(void **state)
     kit_deinit(&k);
 }
 
-static void only_a_cluster_without_topics_awaits_brokers_that_never_came(void **state)
+TEST(only_a_cluster_without_topics_awaits_brokers_that_never_came)
 {
     struct kit k;
-    (void)state;
     kit_init(&k);
     kit_level(&k, LEVEL_NOW);
     assert_int_equal(gathering_judge(NULL, 3), CLUSTER_NOBODY_SERVES);
@@ -157,18 +150,4 @@ static void only_a_cluster_without_topics_awaits_brokers_that_never_came(void **
     assert_int_equal(kit_topic(&k, "a", 1, 1), ERR_NONE);
     assert_int_equal(gathering_judge(kit_image(&k), 3), CLUSTER_STARTED);
     kit_deinit(&k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(all_but_the_name_may_be_left_out),
-        cmocka_unit_test(both_policies_belong_to_one_topic),
-        cmocka_unit_test(what_is_no_topic_stops_the_start),
-        cmocka_unit_test(topic_is_created_when_there_are_enough_brokers),
-        cmocka_unit_test(topic_that_was_deleted_stays_deleted),
-        cmocka_unit_test(only_what_the_list_names_can_differ),
-        cmocka_unit_test(only_a_cluster_without_topics_awaits_brokers_that_never_came),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

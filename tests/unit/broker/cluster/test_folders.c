@@ -1,15 +1,11 @@
 /* Detects one folder under several names, and a folder inside another one. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "broker/core/cluster/folders.h"
+#include "tests/unit/unit.h"
 
 static char home[] = "folders-XXXXXX";
 
@@ -47,9 +43,8 @@ static const char *told_apart(const char *const *names, int count)
     return rc == 0 ? text : "refused";
 }
 
-static void folder_with_several_names_counts_once(void **state)
+TEST(folder_with_several_names_counts_once)
 {
-    (void)state;
     char whole[4096];
     const char *absolute = realpath("data", whole);
     const char *names[] = {"data", "data/", "other", "./data", "link", "other/../data", absolute};
@@ -57,16 +52,14 @@ static void folder_with_several_names_counts_once(void **state)
 }
 
 /* A missing folder counts as a failed disk. Several folders may be missing. */
-static void folders_that_are_not_there_are_kept(void **state)
+TEST(folders_that_are_not_there_are_kept)
 {
-    (void)state;
     const char *names[] = {"gone", "data", "lost"};
     assert_string_equal(told_apart(names, 3), "gone data lost ");
 }
 
-static void folder_in_another_one_must_not_have_a_name_that_is_deleted(void **state)
+TEST(folder_in_another_one_must_not_have_a_name_that_is_deleted)
 {
-    (void)state;
     const char *names[] = {"data", "data/more", "data/to-delete"};
     assert_int_equal(mkdir("data/more", 0755), 0);
     assert_int_equal(mkdir("data/to-delete", 0755), 0);
@@ -78,10 +71,5 @@ static void folder_in_another_one_must_not_have_a_name_that_is_deleted(void **st
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(folder_with_several_names_counts_once),
-        cmocka_unit_test(folders_that_are_not_there_are_kept),
-        cmocka_unit_test(folder_in_another_one_must_not_have_a_name_that_is_deleted),
-    };
-    return cmocka_run_group_tests(tests, setup, teardown);
+    return unit_run(setup, teardown);
 }

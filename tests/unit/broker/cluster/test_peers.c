@@ -1,20 +1,15 @@
 /* Connections to other brokers: their addresses, and sending one request to all of them. */
 #include <errno.h>
 #include <netinet/in.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "broker/core/cluster/peers.h"
 #include "proto/frame.h"
 #include "proto/messages.h"
+#include "tests/unit/unit.h"
 
 #define TIMEOUT_MS 60000 /* only a failing test waits this long */
 
@@ -190,9 +185,8 @@ static struct image_endpoint endpoint(const char *listener, int32_t port)
         .listener = slice_from_text(listener), .host = SLICE("127.0.0.1"), .port = port};
 }
 
-static void the_answers_of_all_live_brokers_are_gathered(void **state)
+TEST(the_answers_of_all_live_brokers_are_gathered)
 {
-    (void)state;
     struct broker one, two;
     struct asked a;
     broker_start(&one, 11);
@@ -227,9 +221,8 @@ static void the_answers_of_all_live_brokers_are_gathered(void **state)
     broker_stop(&two);
 }
 
-static void a_broker_is_found_at_its_new_address(void **state)
+TEST(a_broker_is_found_at_its_new_address)
 {
-    (void)state;
     struct broker before, after;
     struct asked a;
     broker_start(&before, 11);
@@ -248,9 +241,8 @@ static void a_broker_is_found_at_its_new_address(void **state)
     broker_stop(&after);
 }
 
-static void a_broker_that_refuses_nodes_is_asked_at_its_controller_listener(void **state)
+TEST(a_broker_that_refuses_nodes_is_asked_at_its_controller_listener)
 {
-    (void)state;
     struct broker clients_only, controller;
     struct asked a;
     broker_start(&clients_only, 0);
@@ -270,9 +262,8 @@ static void a_broker_that_refuses_nodes_is_asked_at_its_controller_listener(void
     broker_stop(&controller);
 }
 
-static void nobody_is_asked_after_the_stop(void **state)
+TEST(nobody_is_asked_after_the_stop)
 {
-    (void)state;
     struct asked a;
     peers_begin(&a);
     struct image_endpoint at = endpoint("INTERNAL", 1);
@@ -283,15 +274,4 @@ static void nobody_is_asked_after_the_stop(void **state)
     assert_int_equal(a.dones, 1);
     assert_int_equal(a.errors[1], -ECANCELED);
     peers_end(&a);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_answers_of_all_live_brokers_are_gathered),
-        cmocka_unit_test(a_broker_is_found_at_its_new_address),
-        cmocka_unit_test(a_broker_that_refuses_nodes_is_asked_at_its_controller_listener),
-        cmocka_unit_test(nobody_is_asked_after_the_stop),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

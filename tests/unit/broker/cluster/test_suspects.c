@@ -1,12 +1,6 @@
 /* Brokers that are suspected to be dead: how a suspicion is noted, cleared and expires. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/core/cluster/suspects.h"
+#include "tests/unit/unit.h"
 
 static int count(struct suspects *s, int64_t now_ms)
 {
@@ -25,9 +19,8 @@ static bool suspects_has(struct suspects *s, int32_t node_id, int64_t now_ms)
     return found;
 }
 
-static void is_suspected_until_it_answers_or_for_a_while(void **state)
+TEST(is_suspected_until_it_answers_or_for_a_while)
 {
-    (void)state;
     struct suspects *s = suspects_new();
     assert_int_equal(count(s, 1000), 0);
     assert_false(suspects_has(s, 1, 1000));
@@ -44,12 +37,4 @@ static void is_suspected_until_it_answers_or_for_a_while(void **state)
     suspects_clear(s, 2);
     assert_int_equal(count(s, 1900), 0);
     suspects_free(s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(is_suspected_until_it_answers_or_for_a_while),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

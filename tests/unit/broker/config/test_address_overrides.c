@@ -1,16 +1,9 @@
 /* max.connections.per.ip.overrides: what is valid, and what applies to an address. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/core/config/address_overrides.h"
+#include "tests/unit/unit.h"
 
-static void a_list_has_addresses_with_counts(void **state)
+TEST(a_list_has_addresses_with_counts)
 {
-    (void)state;
     assert_true(address_overrides_valid(SLICE("")));
     assert_true(address_overrides_valid(SLICE("10.0.0.7:200")));
     assert_true(address_overrides_valid(SLICE("10.0.0.7:200, fd00::1:50")));
@@ -22,21 +15,11 @@ static void a_list_has_addresses_with_counts(void **state)
         assert_false(address_overrides_valid(slice_from_text(WRONG[i])));
 }
 
-static void an_address_has_its_own_count_or_that_of_the_others(void **state)
+TEST(an_address_has_its_own_count_or_that_of_the_others)
 {
-    (void)state;
     struct slice list = SLICE("10.0.0.7:200,fd00:0::1:50");
     assert_int_equal(address_overrides_find(list, SLICE("10.0.0.7"), 9), 200);
     assert_int_equal(address_overrides_find(list, SLICE("fd00::1"), 9), 50);
     assert_int_equal(address_overrides_find(list, SLICE("10.0.0.70"), 9), 9);
     assert_int_equal(address_overrides_find(SLICE_NULL, SLICE("10.0.0.7"), 9), 9);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_list_has_addresses_with_counts),
-        cmocka_unit_test(an_address_has_its_own_count_or_that_of_the_others),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,16 +1,11 @@
 /* Settings: which values a key allows, which of several names wins, and what is logged. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "broker/core/config/config.h"
+#include "tests/unit/unit.h"
 
 static int config_new(void **state)
 {
@@ -47,7 +42,9 @@ static void assert_all_refused(struct config *c, const char *const *settings, si
             fail_msg("%s is taken", settings[i]);
 }
 
-static void a_number_is_checked_in_each_unit(void **state)
+#define CONFIG_TEST(name) TEST_WITH(name, config_new, config_end)
+
+CONFIG_TEST(a_number_is_checked_in_each_unit)
 {
     static const char *const WRONG[] = {
         "log.retention.hours=30 days", "log.retention.hours=\"168\"", "log.retention.hours=1e9",
@@ -63,7 +60,7 @@ static void a_number_is_checked_in_each_unit(void **state)
     assert_int_equal(config_number(c, CONFIG_ROLL_MS), 7200000);
 }
 
-static void values_of_the_first_version_keep_their_meaning(void **state)
+CONFIG_TEST(values_of_the_first_version_keep_their_meaning)
 {
     struct config *c = *state;
     assert_int_equal(apply(c, "log.retention.ms=0|log.roll.hours=-1|log.roll.jitter.hours=-1|"
@@ -78,7 +75,7 @@ static void values_of_the_first_version_keep_their_meaning(void **state)
     assert_int_equal(config_number(c, CONFIG_RETENTION_MS), -1);
 }
 
-static void no_size_of_a_socket_buffer_is_refused(void **state)
+CONFIG_TEST(no_size_of_a_socket_buffer_is_refused)
 {
     static const char *const VALUES[] = {"", "100KB", "\"102400\"", "-5", "4294967296", "1 # one"};
     struct config *c = *state;
@@ -92,7 +89,7 @@ static void no_size_of_a_socket_buffer_is_refused(void **state)
     assert_int_equal(config_number(c, CONFIG_REPLICA_RECEIVE_BYTES), 16777216);
 }
 
-static void the_smaller_unit_counts_in_any_order(void **state)
+CONFIG_TEST(the_smaller_unit_counts_in_any_order)
 {
     struct config *c = *state;
     assert_int_equal(apply(c, "log.retention.minutes=5|log.retention.hours=168"), 0);
@@ -104,7 +101,7 @@ static void the_smaller_unit_counts_in_any_order(void **state)
     assert_string_equal(config_text(c, CONFIG_LOG_DIRS), "/a");
 }
 
-static void each_unit_can_come_from_the_environment(void **state)
+CONFIG_TEST(each_unit_can_come_from_the_environment)
 {
     struct config *c = *state;
     char *environment[] = {"KAFKA_LOG_ROLL_HOURS=1", "KAFKA_HEAP_OPTS=-Xmx1g",
@@ -115,7 +112,7 @@ static void each_unit_can_come_from_the_environment(void **state)
     assert_string_equal(config_text(c, CONFIG_LOG_DIRS), "/data");
 }
 
-static void words_are_checked_and_may_have_any_letter_case(void **state)
+CONFIG_TEST(words_are_checked_and_may_have_any_letter_case)
 {
     static const char *const WRONG[] = {
         "log.cleanup.policy=remove",
@@ -145,7 +142,7 @@ static void words_are_checked_and_may_have_any_letter_case(void **state)
     assert_null(config_text(c, CONFIG_RACK));
 }
 
-static void fractions_keep_the_meaning_that_kafka_gives_them(void **state)
+CONFIG_TEST(fractions_keep_the_meaning_that_kafka_gives_them)
 {
     struct config *c = *state;
     assert_int_equal(apply(c, "log.cleaner.io.max.bytes.per.second=1.7976931348623157E308|"
@@ -157,7 +154,7 @@ static void fractions_keep_the_meaning_that_kafka_gives_them(void **state)
     assert_int_equal(config_number(c, CONFIG_CLEANER_RATE), 1048576);
 }
 
-static void lists_have_no_blanks_and_no_empty_entries(void **state)
+CONFIG_TEST(lists_have_no_blanks_and_no_empty_entries)
 {
     struct config *c = *state;
     assert_int_equal(apply(c, "log.dirs= /a ,\t/b,|group.consumer.assignors=uniform, range|"
@@ -184,7 +181,7 @@ static int apply_file(struct config *c, const char *text)
     return rc < 0 ? rc : config_apply(c);
 }
 
-static void no_break_spaces_are_blanks_but_in_passwords(void **state)
+CONFIG_TEST(no_break_spaces_are_blanks_but_in_passwords)
 {
     struct config *c = *state;
     assert_int_equal(apply_file(c, "\xc2\xa0num.partitions\xc2\xa0=\xc2\xa0"
@@ -197,7 +194,7 @@ static void no_break_spaces_are_blanks_but_in_passwords(void **state)
     assert_string_equal(config_text(c, CONFIG_SSL_KEY_PASSWORD), "a\xc2\xa0z");
 }
 
-static void providers_fill_in_values(void **state)
+CONFIG_TEST(providers_fill_in_values)
 {
     static const char ENV[] = "config.providers=env\n"
                               "config.providers.env.class="
@@ -220,7 +217,7 @@ static void providers_fill_in_values(void **state)
     assert_int_equal(apply_file(c, text), -EINVAL);
 }
 
-static void providers_read_files_and_folders(void **state)
+CONFIG_TEST(providers_read_files_and_folders)
 {
     static const char CLASSES[] =
         "config.providers=f, d\n"
@@ -249,7 +246,7 @@ static void providers_read_files_and_folders(void **state)
     rmdir(folder);
 }
 
-static void a_key_of_which_only_the_first_line_belongs_to_the_setting_is_refused(void **state)
+CONFIG_TEST(a_key_of_which_only_the_first_line_belongs_to_the_setting_is_refused)
 {
     struct config *c = *state;
     assert_int_equal(apply_file(c, "ssl.keystore.key=-----BEGIN PRIVATE KEY-----\nMIIE\n"),
@@ -262,7 +259,7 @@ static void a_key_of_which_only_the_first_line_belongs_to_the_setting_is_refused
                         "-----BEGIN PRIVATE KEY-----\nMIIE\n-----END PRIVATE KEY-----");
 }
 
-static void no_secret_is_logged(void **state)
+CONFIG_TEST(no_secret_is_logged)
 {
     static const char *const FILES[] = {
         ("ssl.keystore.password secret.word\nsecret.word\nssl.truststore.password=\nSecret/x=\n"
@@ -289,26 +286,4 @@ static void no_secret_is_logged(void **state)
     assert_int_equal(rc, -EINVAL * 4);
     assert_non_null(strstr(said, "key=sasl.kerberos.kinit.cmd where"));
     assert_null(strcasestr(said, "secret"));
-}
-
-#define CONFIG_TEST(name) cmocka_unit_test_setup_teardown(name, config_new, config_end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CONFIG_TEST(a_number_is_checked_in_each_unit),
-        CONFIG_TEST(values_of_the_first_version_keep_their_meaning),
-        CONFIG_TEST(no_size_of_a_socket_buffer_is_refused),
-        CONFIG_TEST(the_smaller_unit_counts_in_any_order),
-        CONFIG_TEST(each_unit_can_come_from_the_environment),
-        CONFIG_TEST(words_are_checked_and_may_have_any_letter_case),
-        CONFIG_TEST(fractions_keep_the_meaning_that_kafka_gives_them),
-        CONFIG_TEST(lists_have_no_blanks_and_no_empty_entries),
-        CONFIG_TEST(no_secret_is_logged),
-        CONFIG_TEST(no_break_spaces_are_blanks_but_in_passwords),
-        CONFIG_TEST(providers_fill_in_values),
-        CONFIG_TEST(providers_read_files_and_folders),
-        CONFIG_TEST(a_key_of_which_only_the_first_line_belongs_to_the_setting_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

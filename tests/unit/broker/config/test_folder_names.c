@@ -1,16 +1,12 @@
 /* Folders that version 0.1.0 created with an extra space in their names. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "broker/core/config/folder_names.h"
+#include "tests/unit/unit.h"
 
 static char home[] = "folder-names-XXXXXX";
 
@@ -51,9 +47,8 @@ static void assert_found(const char *list, const char *wanted)
     free(found);
 }
 
-static void data_is_found_behind_a_blank_too_many(void **state)
+TEST(data_is_found_behind_a_blank_too_many)
 {
-    (void)state;
     assert_found("a,b,c,d", "a,b,c,d"); /* a first start */
     assert_found("", "");
     make("a ");
@@ -72,6 +67,5 @@ static void data_is_found_behind_a_blank_too_many(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(data_is_found_behind_a_blank_too_many)};
-    return cmocka_run_group_tests(tests, setup, teardown);
+    return unit_run(setup, teardown);
 }

@@ -1,16 +1,11 @@
 /* Listeners: each gets the configured protocol, and no security setting is silently ignored. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "broker/core/config/config.h"
 #include "coord/image/image.h"
+#include "tests/unit/unit.h"
 
 #define QUORUM "CONTROLLER://127.0.0.1:10092"
 #define PLAIN  "listeners=PLAINTEXT://:9092," QUORUM
@@ -45,10 +40,9 @@ static void assert_wrong(const char *settings)
     config_deinit(&c);
 }
 
-static void a_listener_without_a_known_protocol_is_not_opened(void **state)
+TEST(a_listener_without_a_known_protocol_is_not_opened)
 {
     struct config c;
-    (void)state;
     assert_wrong("listeners=TLS://127.0.0.1:9092," QUORUM);
     assert_wrong("listeners=TLS://:9092," QUORUM "|listener.security.protocol.map=TLS:SLL");
     assert_wrong("listeners=TLS://:9092," QUORUM "|listener.security.protocol.map=TLS=SSL");
@@ -63,10 +57,9 @@ static void a_listener_without_a_known_protocol_is_not_opened(void **state)
     config_deinit(&c);
 }
 
-static void brokers_show_certificates_and_no_passwords(void **state)
+TEST(brokers_show_certificates_and_no_passwords)
 {
 #define THREE "|controller.quorum.voters=1@a:1,2@b:1,3@c:1"
-    (void)state;
     assert_right("listeners=SASL_PLAINTEXT://:9092," QUORUM); /* no other broker */
     assert_wrong("listeners=SASL_PLAINTEXT://:9092," QUORUM THREE);
     assert_wrong("listeners=SASL_SSL://:9092," QUORUM THREE);
@@ -76,10 +69,9 @@ static void brokers_show_certificates_and_no_passwords(void **state)
                  "|inter.broker.listener.name=PLAINTEXT");
 }
 
-static void a_mechanism_of_a_listener_has_its_own_settings(void **state)
+TEST(a_mechanism_of_a_listener_has_its_own_settings)
 {
     struct config c;
-    (void)state;
     assert_int_equal(check(&c,
                            "listeners=SASL_SSL://:1,OTHER://:2," QUORUM
                            "|listener.security.protocol.map=OTHER:SASL_PLAINTEXT,SASL_SSL:SASL_SSL"
@@ -104,13 +96,12 @@ static void a_mechanism_of_a_listener_has_its_own_settings(void **state)
     config_deinit(&c);
 }
 
-static void brokers_use_the_protocol_that_was_asked_for(void **state)
+TEST(brokers_use_the_protocol_that_was_asked_for)
 {
     static const char BOTH[] =
         "listeners=PLAINTEXT://:9092,SSL://:9093," QUORUM "|security.inter.broker.protocol=SSL";
     struct config c;
     char text[300];
-    (void)state;
     assert_int_equal(check(&c, BOTH), 0);
     assert_string_equal(c.inter_broker_listener, "SSL");
     config_deinit(&c);
@@ -127,9 +118,8 @@ static void brokers_use_the_protocol_that_was_asked_for(void **state)
     assert_wrong(PLAIN "|security.inter.broker.protocol=SASL_SSL");
 }
 
-static void protection_that_is_not_there_is_refused(void **state)
+TEST(protection_that_is_not_there_is_refused)
 {
-    (void)state;
     assert_wrong(PLAIN "|authorizer.class.name=com.acme.Authorizer");
     /* SASL settings have no effect if no listener uses SASL, as in Kafka. */
     assert_right(PLAIN "|sasl.enabled.mechanisms=PLAIN|sasl.jaas.config=x");
@@ -146,9 +136,8 @@ static void protection_that_is_not_there_is_refused(void **state)
 #define OPEN   "listeners=PLAINTEXT://:9092,CONTROLLER://:10092"
 #define THREE  "|controller.quorum.voters=1@a:1,2@b:1,3@c:1"
 
-static void acls_need_nodes_that_nobody_can_pose_as(void **state)
+TEST(acls_need_nodes_that_nobody_can_pose_as)
 {
-    (void)state;
     assert_right(PLAIN ACLS);
     assert_right(PLAIN "|authorizer.class.name=kafka.security.authorizer.AclAuthorizer");
     assert_wrong(OPEN ACLS);
@@ -161,9 +150,8 @@ static void acls_need_nodes_that_nobody_can_pose_as(void **state)
 
 #define LOGINS "listeners=SASL_SSL://:9092," QUORUM
 
-static void with_logins_a_security_setting_without_effect_is_refused(void **state)
+TEST(with_logins_a_security_setting_without_effect_is_refused)
 {
-    (void)state;
     assert_wrong(LOGINS "|ssl.clientauth=required");
     assert_wrong(LOGINS "|authorizer.class=x");
     assert_wrong(LOGINS "|sasl.oauthbearer.expected.audiences=a");
@@ -179,9 +167,8 @@ static void with_logins_a_security_setting_without_effect_is_refused(void **stat
     assert_right(PLAIN "|ssl.clientauth=required|super.users=User:admin");
 }
 
-static void a_super_user_has_a_type_and_a_name(void **state)
+TEST(a_super_user_has_a_type_and_a_name)
 {
-    (void)state;
     assert_right(PLAIN "|super.users=User:CN=a,O=b;User:c;");
     assert_wrong(PLAIN "|super.users=admin");
     assert_wrong(PLAIN "|super.users=User:a,User:b");
@@ -189,11 +176,10 @@ static void a_super_user_has_a_type_and_a_name(void **state)
     assert_wrong(PLAIN "|super.users=User:a;:b");
 }
 
-static void protection_is_refused_in_the_environment_too(void **state)
+TEST(protection_is_refused_in_the_environment_too)
 {
     char *environment[] = {"KAFKA_AUTHORIZER_CLASS_NAME=Mine", NULL};
     struct config c;
-    (void)state;
     config_init(&c);
     assert_int_equal(config_set(&c, "node.id=1"), 0);
     assert_int_equal(config_read_environment(&c, environment), 0);
@@ -201,9 +187,8 @@ static void protection_is_refused_in_the_environment_too(void **state)
     config_deinit(&c);
 }
 
-static void addresses_are_whole(void **state)
+TEST(addresses_are_whole)
 {
-    (void)state;
     assert_wrong("listeners=PLAINTEXT://127.0.0.1:9092x," QUORUM);
     assert_wrong("listeners=PLAINTEXT://127.0.0.1:," QUORUM);
     assert_wrong("listeners=PLAINTEXT://127.0.0.1:99999," QUORUM);
@@ -220,10 +205,9 @@ static void addresses_are_whole(void **state)
                  "|controller.quorum.bootstrap.servers=a:1 , b:2");
 }
 
-static void advertised_address_without_a_host_is_the_one_that_clients_used(void **state)
+TEST(advertised_address_without_a_host_is_the_one_that_clients_used)
 {
     struct config c;
-    (void)state;
     assert_int_equal(
         check(&c, PLAIN "|advertised.listeners=PLAINTEXT://:9092,CONTROLLER://host:10092,"), 0);
     assert_int_equal(c.advertised_count, 1);
@@ -233,10 +217,9 @@ static void advertised_address_without_a_host_is_the_one_that_clients_used(void 
     assert_wrong(PLAIN "|advertised.listeners=PLAINTEXT://0.0.0.0:9092");
 }
 
-static void a_controller_alone_has_no_clients(void **state)
+TEST(a_controller_alone_has_no_clients)
 {
     struct config c;
-    (void)state;
     assert_int_equal(check(&c, "process.roles=controller"), 0);
     assert_int_equal(c.listeners_count, 0);
     assert_int_equal(c.controller.port, 10092);
@@ -248,39 +231,16 @@ static void a_controller_alone_has_no_clients(void **state)
     assert_wrong("process.roles=broker|listeners=" QUORUM);
 }
 
-static void limits_of_addresses_are_checked(void **state)
+TEST(limits_of_addresses_are_checked)
 {
-    (void)state;
     assert_wrong(PLAIN "|max.connections.per.ip.overrides=10.0.0.1;5");
     assert_wrong(PLAIN "|max.connections.per.ip.overrides=host:5");
     assert_right(PLAIN
                  "|max.connections.per.ip=0|max.connections.per.ip.overrides=10.0.0.1:5, ::1:7");
 }
 
-static void a_node_has_one_number(void **state)
+TEST(a_node_has_one_number)
 {
-    (void)state;
     assert_wrong(PLAIN "|broker.id=2");
     assert_right(PLAIN "|broker.id=1");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_listener_without_a_known_protocol_is_not_opened),
-        cmocka_unit_test(brokers_show_certificates_and_no_passwords),
-        cmocka_unit_test(a_mechanism_of_a_listener_has_its_own_settings),
-        cmocka_unit_test(brokers_use_the_protocol_that_was_asked_for),
-        cmocka_unit_test(protection_that_is_not_there_is_refused),
-        cmocka_unit_test(acls_need_nodes_that_nobody_can_pose_as),
-        cmocka_unit_test(with_logins_a_security_setting_without_effect_is_refused),
-        cmocka_unit_test(a_super_user_has_a_type_and_a_name),
-        cmocka_unit_test(protection_is_refused_in_the_environment_too),
-        cmocka_unit_test(addresses_are_whole),
-        cmocka_unit_test(advertised_address_without_a_host_is_the_one_that_clients_used),
-        cmocka_unit_test(a_controller_alone_has_no_clients),
-        cmocka_unit_test(limits_of_addresses_are_checked),
-        cmocka_unit_test(a_node_has_one_number),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,4 @@
 /* The limits of control groups, in a made-up tree of files, and the defaults that follow. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +6,7 @@
 
 #include "broker/core/config/machine.h"
 #include "broker/core/config/node_settings.h"
+#include "tests/unit/unit.h"
 
 #define MIB    (INT64_C(1) << 20)
 #define GROUPS "proc/self/cgroup"
@@ -55,9 +50,8 @@ static void assert_limits(int processors, int64_t memory_bytes, const char *cons
 
 #define FILES(...) ((const char *const[]){__VA_ARGS__, NULL})
 
-static void a_quota_is_rounded_up_and_adds_no_processors(void **state)
+TEST(a_quota_is_rounded_up_and_adds_no_processors)
 {
-    (void)state;
     assert_limits(3, 512 * MIB,
                   FILES(GROUPS, "0::/\n", MOUNTS, V2, "cg/cpu.max", "250000 100000\n",
                         "cg/memory.max", "536870912\n"));
@@ -65,21 +59,19 @@ static void a_quota_is_rounded_up_and_adds_no_processors(void **state)
     assert_limits(16, INT64_MAX, FILES(GROUPS, "0::/\n", MOUNTS, V2, "cg/cpu.max", "6400 100\n"));
 }
 
-static void the_lowest_limit_on_the_way_to_the_group_counts(void **state)
+TEST(the_lowest_limit_on_the_way_to_the_group_counts)
 {
-    (void)state;
     assert_limits(2, MIB,
                   FILES(GROUPS, "0::/a/b:c\n", MOUNTS, V2, "cg/a/cpu.max", "200 100\n",
                         "cg/a/memory.max", "max\n", "cg/a/b:c/cpu.max", "400 100\n",
                         "cg/a/b:c/memory.max", "1048576\n", "cg/a/b/memory.max", "5\n"));
 }
 
-static void version_1_has_a_mount_for_each_controller(void **state)
+TEST(version_1_has_a_mount_for_each_controller)
 {
     static const char MOUNTED[] = "1 0 0:1 /d/a\\040b /cg/cpu ro - cgroup cgroup rw,cpu,cpuacct\n"
                                   "2 0 0:2 /d/a /cg/other ro - cgroup cgroup rw,memory\n"
                                   "3 0 0:3 /d /cg/my\\040memory ro - cgroup cgroup rw,memory\n";
-    (void)state;
     assert_limits(4, MIB,
                   FILES(GROUPS, "4:memory:/d/ab\n2:cpu,cpuacct:/d/a b\n0::/\n", MOUNTS, MOUNTED,
                         "cg/cpu/cpu.cfs_quota_us", "200000\n", "cg/cpu/cpu.cfs_period_us",
@@ -87,10 +79,9 @@ static void version_1_has_a_mount_for_each_controller(void **state)
                         "cg/other/memory.limit_in_bytes", "5\n"));
 }
 
-static void what_is_missing_or_not_understood_is_no_limit(void **state)
+TEST(what_is_missing_or_not_understood_is_no_limit)
 {
     static const char *const TEXTS[] = {"max 100000\n", "-1\n", "", "x y", "0 0\n", "1G\n"};
-    (void)state;
     assert_limits(16, INT64_MAX, FILES("other", ""));
     assert_limits(16, INT64_MAX, FILES(GROUPS, "0\n::\n\n0::/\n", MOUNTS, " - \n1 - cgroup2\n"));
     assert_limits(16, INT64_MAX, FILES(GROUPS, "0::/../a\n", MOUNTS, V2, "cg/cpu.max", "1 1\n"));
@@ -115,32 +106,17 @@ static void assert_fit(struct machine m, const char *setting, const int64_t want
     config_deinit(&c);
 }
 
-static void defaults_follow_the_limits(void **state)
+TEST(defaults_follow_the_limits)
 {
-    (void)state;
     assert_fit((struct machine){16, INT64_MAX}, "node.id=1", (int64_t[]){16, 512, 1024, 128});
     assert_fit((struct machine){384, 2048 * MIB}, "node.id=1", (int64_t[]){256, 512, 1024, 128});
     assert_fit((struct machine){2, 512 * MIB}, "node.id=1", (int64_t[]){2, 128, 256, 32});
     assert_fit((struct machine){1, 4096}, "node.id=1", (int64_t[]){1, 8, 16, 2});
 }
 
-static void a_setting_wins(void **state)
+TEST(a_setting_wins)
 {
     struct machine small = {2, 512 * MIB};
-    (void)state;
     assert_fit(small, "num.network.threads=8", (int64_t[]){8, 128, 256, 32});
     assert_fit(small, "client.memory.max.bytes=1073741824", (int64_t[]){2, 128, 1024, 32});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_quota_is_rounded_up_and_adds_no_processors),
-        cmocka_unit_test(the_lowest_limit_on_the_way_to_the_group_counts),
-        cmocka_unit_test(version_1_has_a_mount_for_each_controller),
-        cmocka_unit_test(what_is_missing_or_not_understood_is_no_limit),
-        cmocka_unit_test(defaults_follow_the_limits),
-        cmocka_unit_test(a_setting_wins),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,8 @@
 /* A topic's effective settings: which layer wins, and the resulting values. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/core/config/topic_settings.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/image_resources.h"
+#include "tests/unit/unit.h"
 
 struct kit {
     struct config config;
@@ -64,7 +58,9 @@ static struct partition_config in_force(const struct kit *k)
     return config;
 }
 
-static void the_topic_counts_before_the_broker_the_cluster_and_the_file(void **state)
+#define KIT_TEST(name) TEST_WITH(name, kit_init, kit_deinit)
+
+KIT_TEST(the_topic_counts_before_the_broker_the_cluster_and_the_file)
 {
     struct kit *k = *state;
     assert_int_equal(in_force(k).rules.message_bytes_max, 1048588);
@@ -82,7 +78,7 @@ static void the_topic_counts_before_the_broker_the_cluster_and_the_file(void **s
 }
 
 /* Every default that topics inherit can be changed at run time, even one that Kafka lacks. */
-static void write_caching_for_all_topics_can_be_changed_at_run_time(void **state)
+KIT_TEST(write_caching_for_all_topics_can_be_changed_at_run_time)
 {
     struct kit *k = *state;
     assert_int_equal(config_set(&k->config, "write.caching.default=true"), 0);
@@ -92,7 +88,7 @@ static void write_caching_for_all_topics_can_be_changed_at_run_time(void **state
     assert_false(in_force(k).write_caching);
 }
 
-static void words_become_what_the_validation_and_the_log_take(void **state)
+KIT_TEST(words_become_what_the_validation_and_the_log_take)
 {
     struct kit *k = *state;
     struct partition_config config = in_force(k);
@@ -112,7 +108,7 @@ static void words_become_what_the_validation_and_the_log_take(void **state)
     assert_true(config.log.compact_enabled && !config.log.delete_enabled);
 }
 
-static void a_topic_without_settings_has_those_of_no_topic(void **state)
+KIT_TEST(a_topic_without_settings_has_those_of_no_topic)
 {
     struct kit *k = *state;
     set_cluster(k, "log.retention.ms", "5000");
@@ -124,17 +120,4 @@ static void a_topic_without_settings_has_those_of_no_topic(void **state)
     assert_int_equal(config.log.retention_ms, none.log.retention_ms);
     assert_int_equal(config.rules.codec, none.rules.codec);
     assert_int_equal(config.min_insync_replicas, none.min_insync_replicas);
-}
-
-#define KIT_TEST(name) cmocka_unit_test_setup_teardown(name, kit_init, kit_deinit)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        KIT_TEST(the_topic_counts_before_the_broker_the_cluster_and_the_file),
-        KIT_TEST(write_caching_for_all_topics_can_be_changed_at_run_time),
-        KIT_TEST(words_become_what_the_validation_and_the_log_take),
-        KIT_TEST(a_topic_without_settings_has_those_of_no_topic),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,18 +1,11 @@
 /* Hosts, origins, wrong passwords and sessions. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/console/sessions.h"
 #include "broker/core/http/attempts.h"
 #include "broker/core/http/guard.h"
+#include "tests/unit/unit.h"
 
-static void only_addresses_and_known_names_are_ours(void **state)
+TEST(only_addresses_and_known_names_are_ours)
 {
-    (void)state;
     static const char NAMES[] = ",kafka1,, proxy.test:8443 ,*.inner.test";
     static const char *const OURS[] = {"127.0.0.1:9644", "192.0.2.1",  "[::1]:1",       "LocalHost",
                                        "kafka1.:80",     "proxy.test", "a.b.inner.test"};
@@ -25,9 +18,8 @@ static void only_addresses_and_known_names_are_ours(void **state)
         assert_false(guard_host_is_ours(*host, NAMES));
 }
 
-static void another_port_is_another_origin(void **state)
+TEST(another_port_is_another_origin)
 {
-    (void)state;
     assert_false(guard_is_cross_site(NULL, NULL, "localhost:1"));
     assert_false(guard_is_cross_site(NULL, "http://localhost:1", "localhost:1"));
     assert_false(guard_is_cross_site("same-origin", "https://localhost", "behind-a-proxy"));
@@ -37,16 +29,14 @@ static void another_port_is_another_origin(void **state)
     assert_false(guard_is_json("text/plain; application/json"));
 }
 
-static void only_loopback_is_this_machine(void **state)
+TEST(only_loopback_is_this_machine)
 {
-    (void)state;
     assert_true(guard_is_loopback("127.0.0.2") && guard_is_loopback("::1"));
     assert_false(guard_is_loopback("192.0.2.127") || guard_is_loopback("::12"));
 }
 
-static void a_guesser_waits_and_the_user_elsewhere_does_not(void **state)
+TEST(a_guesser_waits_and_the_user_elsewhere_does_not)
 {
-    (void)state;
     static struct attempts a;
     for (int i = 0; i < ATTEMPTS_AT_ONCE; i++)
         assert_int_equal(attempts_begin(&a, SLICE("there"), 1000), 0);
@@ -57,9 +47,8 @@ static void a_guesser_waits_and_the_user_elsewhere_does_not(void **state)
     assert_int_equal(attempts_begin(&a, SLICE("there"), 6000), 0);
 }
 
-static void right_passwords_cost_nothing_and_earn_nothing(void **state)
+TEST(right_passwords_cost_nothing_and_earn_nothing)
 {
-    (void)state;
     static struct attempts a;
     for (int i = 0; i < 2 * ATTEMPTS_AT_ONCE; i++) {
         assert_int_equal(attempts_begin(&a, SLICE("there"), 1000), 0);
@@ -69,9 +58,8 @@ static void right_passwords_cost_nothing_and_earn_nothing(void **state)
     assert_int_equal(attempts_begin(&a, SLICE("there"), 1000), 1000);
 }
 
-static void a_session_lasts_twelve_hours_however_often_another_user_logs_in(void **state)
+TEST(a_session_lasts_twelve_hours_however_often_another_user_logs_in)
 {
-    (void)state;
     struct sessions s = {0};
     struct uuid id = {{1}};
     sessions_add(&s, (struct session){.id = id, .user = mem_strdup("one"), .end_ms = SESSION_MS});
@@ -80,17 +68,4 @@ static void a_session_lasts_twelve_hours_however_often_another_user_logs_in(void
     assert_non_null(sessions_find(&s, id, SESSION_MS - 1));
     assert_null(sessions_find(&s, id, SESSION_MS));
     sessions_deinit(&s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_addresses_and_known_names_are_ours),
-        cmocka_unit_test(another_port_is_another_origin),
-        cmocka_unit_test(only_loopback_is_this_machine),
-        cmocka_unit_test(a_guesser_waits_and_the_user_elsewhere_does_not),
-        cmocka_unit_test(right_passwords_cost_nothing_and_earn_nothing),
-        cmocka_unit_test(a_session_lasts_twelve_hours_however_often_another_user_logs_in),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

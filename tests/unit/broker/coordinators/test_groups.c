@@ -1,11 +1,6 @@
 /* Results of a group's writes that arrive after the group was loaded again. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "broker/core/coordinators/groups.c" /* for its private quorum callbacks */
+#include "tests/unit/unit.h"
 
 static struct hosted_group *group_put(struct group_slot *slot, struct slice id, bool consumer)
 {
@@ -32,9 +27,8 @@ static void arrive(struct groups *gs, struct slice id, uint64_t life, uint64_t n
 }
 
 /* Several writes are in flight. The first one fails, so the group is loaded again. */
-static void the_outcome_of_a_former_life_says_nothing_of_the_next(void **state)
+TEST(the_outcome_of_a_former_life_says_nothing_of_the_next)
 {
-    (void)state;
     for (int consumer = 0; consumer < 2; consumer++) {
         struct groups *gs = mem_zalloc(sizeof(*gs));
         struct group_slot *slot = &gs->slots[0];
@@ -59,12 +53,4 @@ static void the_outcome_of_a_former_life_says_nothing_of_the_next(void **state)
         mutex_deinit(&slot->lock);
         free(gs);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_outcome_of_a_former_life_says_nothing_of_the_next),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -36,9 +36,8 @@ static void append_marker(struct partition *p, int16_t epoch)
 
 /* From transaction version 2 on, a transaction's marker has the epoch of the next transaction. The
  * marker may arrive after the first batch of that next transaction. */
-static void a_marker_that_comes_meanwhile_has_the_client_send_again(void **state)
+LOG_TEST(a_marker_that_comes_meanwhile_has_the_client_send_again)
 {
-    (void)state;
     struct partition *p = leader_open();
     struct batch_header h = {.attributes = BATCH_TRANSACTIONAL,
                              .producer_id = PRODUCER_ID,
@@ -53,12 +52,4 @@ static void a_marker_that_comes_meanwhile_has_the_client_send_again(void **state
     guard.marker_offset = log_txn_marker(partition_log(p), PRODUCER_ID);
     assert_int_equal(txn_append_check(&guard, p), ERR_NONE);
     partition_free(p);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(a_marker_that_comes_meanwhile_has_the_client_send_again),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,6 @@
 /* Which requests of a producer count as late. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/core/coordinators/txn_late.h"
+#include "tests/unit/unit.h"
 
 #define HOUR_US (3600 * INT64_C(1000000))
 
@@ -20,9 +14,8 @@ static bool is_late(struct txn_late *late, int64_t producer_id, int32_t slot_epo
     return txn_late_note(late, &a, now_us);
 }
 
-static void a_connection_from_before_the_slot_was_away_is_late(void **state)
+TEST(a_connection_from_before_the_slot_was_away_is_late)
 {
-    (void)state;
     struct txn_late *late = txn_late_new();
     assert_false(is_late(late, 1, 3, 100, 200));
     assert_true(is_late(late, 1, 5, 100, 300));
@@ -33,9 +26,8 @@ static void a_connection_from_before_the_slot_was_away_is_late(void **state)
     txn_late_free(late);
 }
 
-static void silent_producers_are_forgotten_and_others_are_not(void **state)
+TEST(silent_producers_are_forgotten_and_others_are_not)
 {
-    (void)state;
     struct txn_late *late = txn_late_new();
     assert_false(is_late(late, 1, 1, 100, 200));
     assert_false(is_late(late, 2, 1, 100, 200));
@@ -44,13 +36,4 @@ static void silent_producers_are_forgotten_and_others_are_not(void **state)
     assert_true(is_late(late, 1, 1, 50, HOUR_US + 200));
     assert_false(is_late(late, 2, 1, 50, HOUR_US + 200));
     txn_late_free(late);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_connection_from_before_the_slot_was_away_is_late),
-        cmocka_unit_test(silent_producers_are_forgotten_and_others_are_not),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -92,9 +92,10 @@ static void newest_says(const char *kind, const char *wanted)
     free(text);
 }
 
-static void a_failover_of_10000_partitions_is_a_few_rows_that_know_each_of_them(void **state)
+#define KIT_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+KIT_TEST(a_failover_of_10000_partitions_is_a_few_rows_that_know_each_of_them)
 {
-    (void)state;
     char name[16];
     for (int i = 0; i < 500; i++) {
         snprintf(name, sizeof(name), "t%d", i);
@@ -116,9 +117,8 @@ static void a_failover_of_10000_partitions_is_a_few_rows_that_know_each_of_them(
     image_unref(before);
 }
 
-static void a_demotion_is_named_with_its_cause(void **state)
+KIT_TEST(a_demotion_is_named_with_its_cause)
 {
-    (void)state;
     kit_topic_on(&k, "t", "2", IDS(1, 2, 3), 3);
     struct image *before = metadata_image(k.m);
     struct demote_broker c = {kit_broker(1),
@@ -130,9 +130,8 @@ static void a_demotion_is_named_with_its_cause(void **state)
                 "Topic t, partition 0: broker 1 left the ISR, because broker 1 was demoted.");
 }
 
-static void a_slow_follower_and_an_unclean_election_are_named(void **state)
+KIT_TEST(a_slow_follower_and_an_unclean_election_are_named)
 {
-    (void)state;
     struct command_partition p = {SLICE("t"), 0};
     struct elect_leaders unclean = {.unclean = true, .partitions = &p, .partitions_count = 1};
     kit_topic_on(&k, "t", "1", IDS(1, 2), 2);
@@ -149,9 +148,8 @@ static void a_slow_follower_and_an_unclean_election_are_named(void **state)
                           "may be lost).");
 }
 
-static void a_kind_that_floods_the_table_pushes_out_only_itself(void **state)
+KIT_TEST(a_kind_that_floods_the_table_pushes_out_only_itself)
 {
-    (void)state;
     struct stat file;
     add("config", 10, 10);
     for (int i = 0; i < 30; i++)
@@ -167,9 +165,8 @@ static void a_kind_that_floods_the_table_pushes_out_only_itself(void **state)
     assert_int_equal(find("config", "", -1), 10);
 }
 
-static void a_damaged_file_is_begun_anew(void **state)
+KIT_TEST(a_damaged_file_is_begun_anew)
 {
-    (void)state;
     for (off_t size = 10; size < 20000; size += 3000) {
         add("group", 500, 50);
         reopen();
@@ -179,9 +176,8 @@ static void a_damaged_file_is_begun_anew(void **state)
     }
 }
 
-static void rows_that_cannot_be_written_are_counted_and_later_ones_are_kept(void **state)
+KIT_TEST(rows_that_cannot_be_written_are_counted_and_later_ones_are_kept)
 {
-    (void)state;
     assert_int_equal(rmdir(dir), 0);
     assert_int_equal(add("config", 3, 1), 3);
     assert_int_equal(mkdir(dir, 0700), 0);
@@ -195,9 +191,8 @@ static void folder_returns(void *arg, const char *event, const char *fmt, va_lis
     (void)mkdir(dir, 0700);
 }
 
-static void events_outlast_a_moment_in_which_they_cannot_be_written(void **state)
+KIT_TEST(events_outlast_a_moment_in_which_they_cannot_be_written)
 {
-    (void)state;
     struct events *e = events_new(1);
     struct log_listener at_the_warning = {folder_returns, NULL};
     log_set_listener(&at_the_warning);
@@ -210,9 +205,8 @@ static void events_outlast_a_moment_in_which_they_cannot_be_written(void **state
     assert_int_equal(find("skipped", "", -1), 0);
 }
 
-static void a_full_queue_skips_frequent_events_first_and_says_so(void **state)
+KIT_TEST(a_full_queue_skips_frequent_events_first_and_says_so)
 {
-    (void)state;
     struct events *e = events_new(1);
     for (int i = 0; i < 20000; i++)
         events_add(e, &(struct events_row){.kind = SLICE("denied")});
@@ -248,9 +242,8 @@ static void mirror_change(int8_t state, int64_t attempt, const char *reason)
     assert_int_equal(KIT_RUN(&k, change_mirrored, &c), ERR_NONE);
 }
 
-static void an_undone_promotion_is_named_also_if_the_topic_is_new(void **state)
+KIT_TEST(an_undone_promotion_is_named_also_if_the_topic_is_new)
 {
-    (void)state;
     struct image *before = metadata_image(k.m);
     mirror_one_topic();
     mirror_change(MIRROR_CLOSING, 7, "");
@@ -267,9 +260,8 @@ static void publish(struct events *e)
     image_unref(img);
 }
 
-static void each_state_of_a_mirrored_topic_is_recorded_however_short(void **state)
+KIT_TEST(each_state_of_a_mirrored_topic_is_recorded_however_short)
 {
-    (void)state;
     static const struct {
         int8_t state;
         int64_t attempt;
@@ -298,22 +290,8 @@ static void each_state_of_a_mirrored_topic_is_recorded_however_short(void **stat
     }
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        TEST(a_failover_of_10000_partitions_is_a_few_rows_that_know_each_of_them),
-        TEST(a_demotion_is_named_with_its_cause),
-        TEST(a_slow_follower_and_an_unclean_election_are_named),
-        TEST(a_kind_that_floods_the_table_pushes_out_only_itself),
-        TEST(a_damaged_file_is_begun_anew),
-        TEST(rows_that_cannot_be_written_are_counted_and_later_ones_are_kept),
-        TEST(events_outlast_a_moment_in_which_they_cannot_be_written),
-        TEST(a_full_queue_skips_frequent_events_first_and_says_so),
-        TEST(an_undone_promotion_is_named_also_if_the_topic_is_new),
-        TEST(each_state_of_a_mirrored_topic_is_recorded_however_short),
-    };
     log_set_level(LOG_LEVEL_OFF);
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return unit_run(NULL, NULL);
 }

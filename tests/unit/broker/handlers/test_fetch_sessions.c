@@ -1,11 +1,6 @@
 /* Fetch sessions: what is answered, what is refused, and which session is evicted. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "broker/handlers/records/fetch_sessions.h"
+#include "tests/unit/unit.h"
 
 #define EVICTION_MS 120000
 #define PARTITIONS  10 /* in all sessions, with names of one letter */
@@ -132,9 +127,8 @@ static void refused(struct client *c, int32_t id, int32_t epoch, enum error_code
     assert_int_equal(begin(c), err);
 }
 
-static void fetch_without_a_session_gets_everything_and_no_session(void **state)
+TEST(fetch_without_a_session_gets_everything_and_no_session)
 {
-    (void)state;
     struct client c;
     client_init(&c, cache_of(10));
     request(&c, 0, -1, "a0a1", "");
@@ -147,9 +141,8 @@ static void fetch_without_a_session_gets_everything_and_no_session(void **state)
     fetch_sessions_free(c.cache);
 }
 
-static void incremental_answer_has_only_news(void **state)
+TEST(incremental_answer_has_only_news)
 {
-    (void)state;
     for (int16_t version = BY_NAME; version <= BY_ID; version += BY_ID - BY_NAME) {
         struct client c;
         client_init(&c, cache_of(10));
@@ -176,9 +169,8 @@ static void incremental_answer_has_only_news(void **state)
     }
 }
 
-static void partition_with_records_is_served_last_the_next_time(void **state)
+TEST(partition_with_records_is_served_last_the_next_time)
 {
-    (void)state;
     struct client c;
     client_init(&c, cache_of(10));
     int32_t id = open_session(&c, "a0a1b0");
@@ -193,9 +185,8 @@ static void partition_with_records_is_served_last_the_next_time(void **state)
     fetch_sessions_free(c.cache);
 }
 
-static void error_is_told_and_so_is_its_end(void **state)
+TEST(error_is_told_and_so_is_its_end)
 {
-    (void)state;
     struct client c;
     client_init(&c, cache_of(10));
     int32_t id = open_session(&c, "a0");
@@ -211,9 +202,8 @@ static void error_is_told_and_so_is_its_end(void **state)
     fetch_sessions_free(c.cache);
 }
 
-static void partitions_are_added_changed_and_forgotten(void **state)
+TEST(partitions_are_added_changed_and_forgotten)
 {
-    (void)state;
     struct client c;
     client_init(&c, cache_of(10));
     int32_t id = open_session(&c, "a0a1");
@@ -229,9 +219,8 @@ static void partitions_are_added_changed_and_forgotten(void **state)
 }
 
 /* The follower may have ignored the previous response, which was for another offset. */
-static void follower_that_moved_on_is_told_again(void **state)
+TEST(follower_that_moved_on_is_told_again)
 {
-    (void)state;
     for (int follower = 0; follower < 2; follower++) {
         struct client c;
         client_init(&c, cache_of(10));
@@ -250,9 +239,8 @@ static void follower_that_moved_on_is_told_again(void **state)
     }
 }
 
-static void follower_is_sent_records_once_unless_it_asks_again(void **state)
+TEST(follower_is_sent_records_once_unless_it_asks_again)
 {
-    (void)state;
     for (int follower = 0; follower < 2; follower++) {
         struct client c;
         client_init(&c, cache_of(10));
@@ -275,9 +263,8 @@ static void follower_is_sent_records_once_unless_it_asks_again(void **state)
     }
 }
 
-static void session_that_forgets_all_is_gone(void **state)
+TEST(session_that_forgets_all_is_gone)
 {
-    (void)state;
     struct client c;
     client_init(&c, cache_of(10));
     int32_t id = open_session(&c, "a0");
@@ -290,9 +277,8 @@ static void session_that_forgets_all_is_gone(void **state)
     fetch_sessions_free(c.cache);
 }
 
-static void wrong_session_epoch_and_kind_of_name_are_refused(void **state)
+TEST(wrong_session_epoch_and_kind_of_name_are_refused)
 {
-    (void)state;
     struct client c;
     client_init(&c, cache_of(10));
     int32_t id = open_session(&c, "a0");
@@ -307,9 +293,8 @@ static void wrong_session_epoch_and_kind_of_name_are_refused(void **state)
     fetch_sessions_free(c.cache);
 }
 
-static void answer_to_a_request_that_was_overtaken_is_an_error(void **state)
+TEST(answer_to_a_request_that_was_overtaken_is_an_error)
 {
-    (void)state;
     struct client first, second;
     struct fetch_sessions *cache = cache_of(10);
     client_init(&first, cache);
@@ -326,9 +311,8 @@ static void answer_to_a_request_that_was_overtaken_is_an_error(void **state)
     fetch_sessions_free(cache);
 }
 
-static void epoch_0_and_minus_1_end_the_session_they_name(void **state)
+TEST(epoch_0_and_minus_1_end_the_session_they_name)
 {
-    (void)state;
     for (int32_t epoch = -1; epoch <= 0; epoch++) {
         struct client c;
         client_init(&c, cache_of(10));
@@ -341,9 +325,8 @@ static void epoch_0_and_minus_1_end_the_session_they_name(void **state)
     }
 }
 
-static void full_cache_gives_no_session_to_a_young_rival(void **state)
+TEST(full_cache_gives_no_session_to_a_young_rival)
 {
-    (void)state;
     struct client c;
     client_init(&c, cache_of(1));
     int32_t id = open_session(&c, "a0");
@@ -356,9 +339,8 @@ static void full_cache_gives_no_session_to_a_young_rival(void **state)
     fetch_sessions_free(c.cache);
 }
 
-static void unused_session_goes_first_then_a_smaller_settled_one(void **state)
+TEST(unused_session_goes_first_then_a_smaller_settled_one)
 {
-    (void)state;
     struct client c;
     client_init(&c, cache_of(2));
     int32_t small = open_session(&c, "a0");
@@ -378,9 +360,8 @@ static void unused_session_goes_first_then_a_smaller_settled_one(void **state)
     fetch_sessions_free(c.cache);
 }
 
-static void follower_takes_a_consumers_place_and_never_the_other_way(void **state)
+TEST(follower_takes_a_consumers_place_and_never_the_other_way)
 {
-    (void)state;
     struct client c;
     client_init(&c, cache_of(1));
     int32_t consumer = open_session(&c, "a0a1a2");
@@ -395,9 +376,8 @@ static void follower_takes_a_consumers_place_and_never_the_other_way(void **stat
     fetch_sessions_free(c.cache);
 }
 
-static void cache_holds_so_many_partitions_in_however_many_sessions(void **state)
+TEST(cache_holds_so_many_partitions_in_however_many_sessions)
 {
-    (void)state;
     struct client a, b, follower;
     struct fetch_sessions *cache = cache_of(10);
     client_init(&a, cache);
@@ -420,9 +400,8 @@ static void cache_holds_so_many_partitions_in_however_many_sessions(void **state
     fetch_sessions_free(cache);
 }
 
-static void long_names_count_for_the_size_of_the_cache(void **state)
+TEST(long_names_count_for_the_size_of_the_cache)
 {
-    (void)state;
     char name[200];
     struct client c;
     client_init(&c, cache_of(10));
@@ -438,36 +417,11 @@ static void long_names_count_for_the_size_of_the_cache(void **state)
     fetch_sessions_free(c.cache);
 }
 
-static void cache_of_no_slots_never_gives_one(void **state)
+TEST(cache_of_no_slots_never_gives_one)
 {
-    (void)state;
     struct client c;
     client_init(&c, cache_of(0));
     assert_int_equal(open_session(&c, "a0"), 0);
     client_deinit(&c);
     fetch_sessions_free(c.cache);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(fetch_without_a_session_gets_everything_and_no_session),
-        cmocka_unit_test(incremental_answer_has_only_news),
-        cmocka_unit_test(partition_with_records_is_served_last_the_next_time),
-        cmocka_unit_test(error_is_told_and_so_is_its_end),
-        cmocka_unit_test(partitions_are_added_changed_and_forgotten),
-        cmocka_unit_test(follower_that_moved_on_is_told_again),
-        cmocka_unit_test(follower_is_sent_records_once_unless_it_asks_again),
-        cmocka_unit_test(session_that_forgets_all_is_gone),
-        cmocka_unit_test(wrong_session_epoch_and_kind_of_name_are_refused),
-        cmocka_unit_test(answer_to_a_request_that_was_overtaken_is_an_error),
-        cmocka_unit_test(epoch_0_and_minus_1_end_the_session_they_name),
-        cmocka_unit_test(full_cache_gives_no_session_to_a_young_rival),
-        cmocka_unit_test(unused_session_goes_first_then_a_smaller_settled_one),
-        cmocka_unit_test(follower_takes_a_consumers_place_and_never_the_other_way),
-        cmocka_unit_test(cache_holds_so_many_partitions_in_however_many_sessions),
-        cmocka_unit_test(long_names_count_for_the_size_of_the_cache),
-        cmocka_unit_test(cache_of_no_slots_never_gives_one),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,7 @@
 /* Filter conditions on JSON, as users type them. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/observe/inspect/json_filter.h"
 #include "proto/base/vec.h"
+#include "tests/unit/unit.h"
 
 #define VALUE                                                                                      \
     "{\"id\":9007199254740993,\"n\":1.50,\"code\":\"42\",\"note\":\"green tea\",\"a.b\":null,"     \
@@ -31,9 +25,8 @@ static void each_is(enum outcome wanted, const char *const *texts, size_t count)
     arena_deinit(&arena);
 }
 
-static void true_conditions_match(void **state)
+TEST(true_conditions_match)
 {
-    (void)state;
     static const char *const TEXTS[] = {".id==9007199254740993",
                                         " .n = 1.5 ",
                                         ".n>1&&.n<=2",
@@ -55,9 +48,8 @@ static void true_conditions_match(void **state)
     each_is(YES, TEXTS, ARRAY_COUNT(TEXTS));
 }
 
-static void false_conditions_do_not(void **state)
+TEST(false_conditions_do_not)
 {
-    (void)state;
     static const char *const TEXTS[] = {".id==9007199254740992",
                                         ".n == \"1.50\"",
                                         ".note > 1",
@@ -69,22 +61,11 @@ static void false_conditions_do_not(void **state)
     each_is(NO, TEXTS, ARRAY_COUNT(TEXTS));
 }
 
-static void broken_and_endless_conditions_are_refused(void **state)
+TEST(broken_and_endless_conditions_are_refused)
 {
-    (void)state;
     static char deep[30000];
     const char *const texts[] = {" ",         ".a ==", "== 1",   "(.a",       ".a)",
                                  ".a == \"x", ".a[",   ".a and", ".a == b c", deep};
     memset(deep, '(', sizeof(deep) - 1);
     each_is(REFUSED, texts, ARRAY_COUNT(texts));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(true_conditions_match),
-        cmocka_unit_test(false_conditions_do_not),
-        cmocka_unit_test(broken_and_endless_conditions_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,7 @@
 /* Pages of hits from several partitions. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/observe/inspect/selection.h"
 #include "proto/base/rng.h"
+#include "tests/unit/unit.h"
 
 #define PARTS   4
 #define RECORDS 30
@@ -40,9 +34,8 @@ static void page_fill(struct topic *t, struct selection *s)
     }
 }
 
-static void pages_have_each_record_once_and_in_order_whatever_the_timestamps(void **state)
+TEST(pages_have_each_record_once_and_in_order_whatever_the_timestamps)
 {
-    (void)state;
     static const int64_t TIMES[] = {INT64_MIN, -1, 5, 5, 6, 7, 8, INT64_MAX};
     for (int seed = 0; seed < 300; seed++) {
         struct topic t = {.backwards = seed % 2};
@@ -71,12 +64,4 @@ static void pages_have_each_record_once_and_in_order_whatever_the_timestamps(voi
         }
         assert_int_equal(all, PARTS * RECORDS);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pages_have_each_record_once_and_in_order_whatever_the_timestamps),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

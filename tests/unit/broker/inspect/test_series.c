@@ -1,16 +1,9 @@
 /* The last hour of one metric. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/observe/inspect/series.h"
+#include "tests/unit/unit.h"
 
-static void the_last_hour_is_kept_also_when_steps_are_left_out(void **state)
+TEST(the_last_hour_is_kept_also_when_steps_are_left_out)
 {
-    (void)state;
     struct series s = {0};
     int rings = 1;
     for (int32_t now = 3; now < 3 * SERIES_STEPS; now += 3) {
@@ -21,9 +14,8 @@ static void the_last_hour_is_kept_also_when_steps_are_left_out(void **state)
     series_deinit(&s, &rings);
 }
 
-static void only_a_changing_value_takes_a_ring(void **state)
+TEST(only_a_changing_value_takes_a_ring)
 {
-    (void)state;
     struct series first = {0}, second = {0};
     int rings = 1;
     series_set(&second, 1, 7, &rings);
@@ -36,13 +28,4 @@ static void only_a_changing_value_takes_a_ring(void **state)
     assert_int_equal((int)series_at(&second, 3), 8);
     series_set(&first, 3 + SERIES_STEPS, 8, &rings);
     assert_int_equal(rings, 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_last_hour_is_kept_also_when_steps_are_left_out),
-        cmocka_unit_test(only_a_changing_value_takes_a_ring),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

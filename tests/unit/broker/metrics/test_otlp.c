@@ -1,13 +1,9 @@
 /* Client metrics: which of them are shown, and how damaged input is handled. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
 
 #include "broker/observe/metrics/otlp.h"
 #include "proto/base/rng.h"
+#include "tests/unit/unit.h"
 
 #define LABELS SLICE("a=\"b\"")
 #define LIMIT  1000
@@ -22,9 +18,8 @@ static const uint8_t MESSAGE[] = {
     0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0x12, 0x12, 0x0a, 0x01, 0x7a, 0x3a, 0x0d, 0x0a,
     0x09, 0x21, 0x00, 0x00, 0x00, 0x00, 0x00, 0x00, 0xe0, 0x3f, 0x10, 0x02};
 
-static void numbers_are_told_with_their_labels(void **state)
+TEST(numbers_are_told_with_their_labels)
 {
-    (void)state;
     struct buffer text = {0};
     int count;
     assert_int_equal(otlp_to_text(slice_of(MESSAGE, sizeof(MESSAGE)), LABELS, LIMIT, &text, &count),
@@ -37,9 +32,8 @@ static void numbers_are_told_with_their_labels(void **state)
     buffer_deinit(&text);
 }
 
-static void no_more_is_told_than_fits(void **state)
+TEST(no_more_is_told_than_fits)
 {
-    (void)state;
     struct buffer text = {0};
     int count;
     assert_int_equal(otlp_to_text(slice_of(MESSAGE, sizeof(MESSAGE)), LABELS, 50, &text, &count),
@@ -49,9 +43,8 @@ static void no_more_is_told_than_fits(void **state)
     buffer_deinit(&text);
 }
 
-static void damaged_bytes_are_refused_or_read_within_their_bounds(void **state)
+TEST(damaged_bytes_are_refused_or_read_within_their_bounds)
 {
-    (void)state;
     struct rng rng;
     int refused = 0;
     rng_init(&rng, 714);
@@ -70,14 +63,4 @@ static void damaged_bytes_are_refused_or_read_within_their_bounds(void **state)
         buffer_deinit(&text);
     }
     assert_true(refused > ROUNDS / 10 && refused < ROUNDS);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(numbers_are_told_with_their_labels),
-        cmocka_unit_test(no_more_is_told_than_fits),
-        cmocka_unit_test(damaged_bytes_are_refused_or_read_within_their_bounds),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

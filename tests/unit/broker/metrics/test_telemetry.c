@@ -1,14 +1,10 @@
 /* Which clients are forgotten when too many push metrics. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "broker/observe/metrics/telemetry.h"
 #include "coord/metadata/metadata.h"
 #include "proto/base/logging.h"
+#include "tests/unit/unit.h"
 
 #define INSTANCES_MAX 16384
 
@@ -44,9 +40,8 @@ static bool is_known(int number, int64_t now_ms)
     return subscribe(number, now_ms, &subscription) == ERR_THROTTLING_QUOTA_EXCEEDED;
 }
 
-static void the_client_that_is_silent_for_longest_makes_room(void **state)
+TEST(the_client_that_is_silent_for_longest_makes_room)
 {
-    (void)state;
     struct metadata *m = metadata_new();
     telemetry = telemetry_new(1000);
     img = metadata_image(m);
@@ -69,8 +64,5 @@ static void the_client_that_is_silent_for_longest_makes_room(void **state)
 int main(void)
 {
     log_set_level(LOG_LEVEL_OFF);
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_client_that_is_silent_for_longest_makes_room),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return unit_run(NULL, NULL);
 }

@@ -1,20 +1,15 @@
 /* The timeout of a request to another broker measures silence. The test is that broker. */
 #include <errno.h>
 #include <netinet/in.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
-
-#include <cmocka.h>
 
 #include "broker/core/net/client.h"
 #include "proto/frame.h"
 #include "proto/messages.h"
 #include "proto/wire.h"
+#include "tests/unit/unit.h"
 
 /* A transfer takes longer than the timeout, and its pauses are far shorter. */
 #define TIMEOUT_MS 1500
@@ -121,9 +116,8 @@ static size_t request_read(struct line *l, uint8_t out[PIECE])
     return size;
 }
 
-static void an_answer_may_take_any_time_while_its_bytes_arrive(void **state)
+TEST(an_answer_may_take_any_time_while_its_bytes_arrive)
 {
-    (void)state;
     struct line l;
     uint8_t answer[PIECE];
     line_open(&l, 1);
@@ -135,9 +129,8 @@ static void an_answer_may_take_any_time_while_its_bytes_arrive(void **state)
     assert_int_equal(line_close(&l), 0);
 }
 
-static void so_may_a_request(void **state)
+TEST(so_may_a_request)
 {
-    (void)state;
     struct line l;
     uint8_t answer[PIECE];
     line_open(&l, PIECES * PIECE);
@@ -147,9 +140,8 @@ static void so_may_a_request(void **state)
 }
 
 /* The peer's machine takes each of them, but its process reads none. */
-static void later_requests_are_no_sign_of_life(void **state)
+TEST(later_requests_are_no_sign_of_life)
 {
-    (void)state;
     struct line l;
     line_open(&l, 1);
     for (int sent = 0; !rest_for(&l.done, PAUSE_MS); sent++) {
@@ -157,14 +149,4 @@ static void later_requests_are_no_sign_of_life(void **state)
         net_call_wait(&l.net.threads[0], send_run, &l);
     }
     assert_int_equal(line_close(&l), -ETIMEDOUT);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_answer_may_take_any_time_while_its_bytes_arrive),
-        cmocka_unit_test(so_may_a_request),
-        cmocka_unit_test(later_requests_are_no_sign_of_life),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

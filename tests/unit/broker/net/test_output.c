@@ -1,11 +1,4 @@
 /* Sending responses: how much memory they take, and that all their bytes arrive. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <errno.h>
 #include <event2/event.h>
 #include <fcntl.h>
@@ -17,6 +10,7 @@
 #include <unistd.h>
 
 #include "broker/core/net/output.h"
+#include "tests/unit/unit.h"
 
 #define SEGMENT_BYTES (1 << 30)
 #define PIECES_MAX    2000
@@ -141,9 +135,8 @@ static void assert_all_arrives(struct client *c)
     assert_int_equal(output_size(&c->output), 0);
 }
 
-static void bytes_behind_a_piece_of_a_file_take_no_more_room_than_they_need(void **state)
+TEST(bytes_behind_a_piece_of_a_file_take_no_more_room_than_they_need)
 {
-    (void)state;
     static struct client c;
     client_open(&c);
     add_text(&c, "head");
@@ -155,9 +148,8 @@ static void bytes_behind_a_piece_of_a_file_take_no_more_room_than_they_need(void
     client_close(&c);
 }
 
-static void a_reader_that_stands_still_costs_little_however_many_partitions_it_reads(void **state)
+TEST(a_reader_that_stands_still_costs_little_however_many_partitions_it_reads)
 {
-    (void)state;
     static struct client c;
     client_open(&c);
     for (int i = 0; i < 1700; i++)
@@ -169,9 +161,8 @@ static void a_reader_that_stands_still_costs_little_however_many_partitions_it_r
     client_close(&c);
 }
 
-static void small_pieces_are_copied_again_once_the_reader_has_caught_up(void **state)
+TEST(small_pieces_are_copied_again_once_the_reader_has_caught_up)
 {
-    (void)state;
     static struct client c;
     client_open(&c);
     for (int round = 0; round < 3; round++) {
@@ -188,9 +179,8 @@ static void small_pieces_are_copied_again_once_the_reader_has_caught_up(void **s
     client_close(&c);
 }
 
-static void an_answer_without_memory_is_refused_and_not_sent_without_its_end(void **state)
+TEST(an_answer_without_memory_is_refused_and_not_sent_without_its_end)
 {
-    (void)state;
     static struct client c;
     client_open(&c);
     add_text(&c, "head");
@@ -210,11 +200,5 @@ static void an_answer_without_memory_is_refused_and_not_sent_without_its_end(voi
 int main(void)
 {
     event_set_mem_functions(counted_alloc, counted_realloc, counted_free);
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(bytes_behind_a_piece_of_a_file_take_no_more_room_than_they_need),
-        cmocka_unit_test(a_reader_that_stands_still_costs_little_however_many_partitions_it_reads),
-        cmocka_unit_test(small_pieces_are_copied_again_once_the_reader_has_caught_up),
-        cmocka_unit_test(an_answer_without_memory_is_refused_and_not_sent_without_its_end),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return unit_run(NULL, NULL);
 }

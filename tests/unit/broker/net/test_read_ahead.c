@@ -1,17 +1,11 @@
 /* Reading frames with few system calls. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "broker/core/net/read_ahead.h"
+#include "tests/unit/unit.h"
 
 #define LARGE 4096
 
@@ -42,9 +36,8 @@ static ssize_t take(struct pair *p, size_t size)
     return read_ahead_recv(&p->a, p->here, p->out, size);
 }
 
-static void small_pieces_come_in_order_and_the_rest_is_known(void **state)
+TEST(small_pieces_come_in_order_and_the_rest_is_known)
 {
-    (void)state;
     struct pair p;
     pair_open(&p);
     assert_int_equal(send(p.there, "abcdefgh", 8, 0), 8);
@@ -58,9 +51,8 @@ static void small_pieces_come_in_order_and_the_rest_is_known(void **state)
     pair_close(&p);
 }
 
-static void a_drained_socket_is_asked_again_in_the_next_turn_only(void **state)
+TEST(a_drained_socket_is_asked_again_in_the_next_turn_only)
 {
-    (void)state;
     struct pair p;
     pair_open(&p);
     assert_int_equal(send(p.there, "ab", 2, 0), 2);
@@ -75,9 +67,8 @@ static void a_drained_socket_is_asked_again_in_the_next_turn_only(void **state)
     pair_close(&p);
 }
 
-static void large_frames_are_whole_and_the_end_is_told(void **state)
+TEST(large_frames_are_whole_and_the_end_is_told)
 {
-    (void)state;
     struct pair p;
     uint8_t sent[LARGE];
     size_t got = 0;
@@ -97,14 +88,4 @@ static void large_frames_are_whole_and_the_end_is_told(void **state)
     read_ahead_begin(&p.a);
     assert_int_equal(take(&p, 4), 0);
     pair_close(&p);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(small_pieces_come_in_order_and_the_rest_is_known),
-        cmocka_unit_test(a_drained_socket_is_asked_again_in_the_next_turn_only),
-        cmocka_unit_test(large_frames_are_whole_and_the_end_is_told),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,5 @@
 /* The relay has plaintext on one side and TLS between nodes on the other. One relay plays both
  * nodes. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <arpa/inet.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
@@ -22,6 +15,7 @@
 
 #include "broker/core/net/relay.h"
 #include "coord/image/image.h"
+#include "tests/unit/unit.h"
 
 #define LARGE   (3 << 20)
 #define WAIT_MS 20000
@@ -196,9 +190,8 @@ static void *pour(void *arg)
     return NULL;
 }
 
-static void both_learn_the_node_and_everything_arrives_before_the_end(void **state)
+TEST(both_learn_the_node_and_everything_arrives_before_the_end)
 {
-    (void)state;
     struct nodes n;
     pthread_t pouring;
     nodes_open(&n, "node-7", false);
@@ -219,9 +212,8 @@ static void both_learn_the_node_and_everything_arrives_before_the_end(void **sta
     nodes_close(&n);
 }
 
-static void a_connection_with_kafkas_protocol_is_given_away_whole(void **state)
+TEST(a_connection_with_kafkas_protocol_is_given_away_whole)
 {
-    (void)state;
     struct nodes n;
     char start = 'x';
     nodes_open(&n, "node-7", false);
@@ -233,9 +225,8 @@ static void a_connection_with_kafkas_protocol_is_given_away_whole(void **state)
     nodes_close(&n);
 }
 
-static void who_is_no_node_gets_nothing_unless_tls_is_optional(void **state)
+TEST(who_is_no_node_gets_nothing_unless_tls_is_optional)
 {
-    (void)state;
     struct nodes n;
     char start;
     nodes_open(&n, "client", false);
@@ -249,9 +240,8 @@ static void who_is_no_node_gets_nothing_unless_tls_is_optional(void **state)
     nodes_close(&n);
 }
 
-static void only_an_open_port_on_the_network_has_a_setting_to_change(void **state)
+TEST(only_an_open_port_on_the_network_has_a_setting_to_change)
 {
-    (void)state;
     static const struct {
         const char *host;
         int16_t protocol;
@@ -280,12 +270,6 @@ static void only_an_open_port_on_the_network_has_a_setting_to_change(void **stat
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(both_learn_the_node_and_everything_arrives_before_the_end),
-        cmocka_unit_test(a_connection_with_kafkas_protocol_is_given_away_whole),
-        cmocka_unit_test(only_an_open_port_on_the_network_has_a_setting_to_change),
-        cmocka_unit_test(who_is_no_node_gets_nothing_unless_tls_is_optional),
-    };
     signal(SIGPIPE, SIG_IGN);
-    return cmocka_run_group_tests(tests, folder_make, folder_remove);
+    return unit_run(folder_make, folder_remove);
 }

@@ -1,12 +1,6 @@
 /* ssl.cipher.suites: only the listed suites stay enabled, and no TLS version without a suite. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/core/net/tls_ciphers.h"
+#include "tests/unit/unit.h"
 
 static int context_make(void **state)
 {
@@ -24,7 +18,9 @@ static int context_end(void **state)
     return 0;
 }
 
-static void suites_of_both_versions_are_taken(void **state)
+#define CONTEXT_TEST(name) TEST_WITH(name, context_make, context_end)
+
+CONTEXT_TEST(suites_of_both_versions_are_taken)
 {
     SSL_CTX *context = *state;
     assert_true(
@@ -35,7 +31,7 @@ static void suites_of_both_versions_are_taken(void **state)
                         "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384");
 }
 
-static void a_version_without_a_suite_is_not_offered(void **state)
+CONTEXT_TEST(a_version_without_a_suite_is_not_offered)
 {
     SSL_CTX *context = *state;
     assert_true(tls_ciphers_set(context, "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"));
@@ -44,21 +40,9 @@ static void a_version_without_a_suite_is_not_offered(void **state)
     assert_false(tls_ciphers_set(context, "TLS_NO_SUCH_SUITE"));
 }
 
-static void suites_of_a_version_that_is_off_are_refused(void **state)
+CONTEXT_TEST(suites_of_a_version_that_is_off_are_refused)
 {
     SSL_CTX *context = *state;
     SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
     assert_false(tls_ciphers_set(context, "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384"));
-}
-
-#define CONTEXT_TEST(name) cmocka_unit_test_setup_teardown(name, context_make, context_end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CONTEXT_TEST(suites_of_both_versions_are_taken),
-        CONTEXT_TEST(a_version_without_a_suite_is_not_offered),
-        CONTEXT_TEST(suites_of_a_version_that_is_off_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,16 +1,11 @@
 /* Certificates and keys in the formats that users have. The key here protects nothing. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <openssl/err.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "broker/core/net/tls_internal.h"
+#include "tests/unit/unit.h"
 
 /* openssl pkcs12 -export -legacy, with the password "x" */
 static const uint8_t OLD_STORE[] = {
@@ -108,10 +103,9 @@ static void assert_whole(struct tls_pack *p)
     tls_pack_deinit(p);
 }
 
-static void an_old_store_is_read_or_the_way_to_convert_it_is_said(void **state)
+TEST(an_old_store_is_read_or_the_way_to_convert_it_is_said)
 {
     struct tls_pack p = {0};
-    (void)state;
     const char *error = read_file(&p, OLD_STORE, sizeof(OLD_STORE), "x");
     if (error == NULL)
         assert_whole(&p);
@@ -121,20 +115,18 @@ static void an_old_store_is_read_or_the_way_to_convert_it_is_said(void **state)
     tls_pack_deinit(&p);
 }
 
-static void a_text_on_one_line_is_read(void **state)
+TEST(a_text_on_one_line_is_read)
 {
     struct tls_pack p = {0};
-    (void)state;
     assert_null(tls_pack_from_text(&p, CERTIFICATE, KEY, NULL));
     assert_whole(&p);
 }
 
-static void marks_of_an_editor_in_front_do_not_count(void **state)
+TEST(marks_of_an_editor_in_front_do_not_count)
 {
     static const char MARKED[] = "\xef\xbb\xbf-----BEGIN NOTHING-----\n";
     char text[2000];
     struct tls_pack p = {0};
-    (void)state;
     int size = snprintf(text, sizeof(text), "\xef\xbb\xbf%s", CERTIFICATE);
     for (char *at = strstr(text, "E-----") + 6; *at != '\0'; at++) /* marks keep their spaces */
         if (*at == ' ' && strncmp(at - 3, "END", 3) != 0)
@@ -187,14 +179,13 @@ static void add_lines(char *to, const char *pem, const char *before, const char 
     *to = '\0';
 }
 
-static void pem_is_read_as_people_save_and_join_it(void **state)
+TEST(pem_is_read_as_people_save_and_join_it)
 {
     static const struct {
         const char *before, *end, *last; /* `last` separates two files */
     } FORMS[] = {{"", "\n", "\n"}, {"", "\n", ""},       {"", "\r\n", "\r\n"},
                  {"", "\r", "\r"}, {"    ", "\n", "\n"}, {"\t", "\r\n", ""}};
     char *other = authority(), text[8000];
-    (void)state;
     FOR_EACH (form, FORMS, ARRAY_COUNT(FORMS)) {
         struct tls_pack p = {0};
         snprintf(text, sizeof(text), "%s", other);
@@ -210,14 +201,13 @@ static void pem_is_read_as_people_save_and_join_it(void **state)
     free(other);
 }
 
-static void what_is_no_store_is_named(void **state)
+TEST(what_is_no_store_is_named)
 {
     static const struct {
         const char *bytes, *named;
     } FILES[] = {{"\xfe\xed\xfe\xed\x01", "keytool -importkeystore"},
                  {"\xce\xce\xce\xce\x01", "keytool -importkeystore"},
                  {"0\x03\x02\x01\x05", "openssl x509 -inform der"}};
-    (void)state;
     FOR_EACH (file, FILES, ARRAY_COUNT(FILES)) {
         struct tls_pack p = {0};
         const char *error = read_file(&p, file->bytes, 5, "x");
@@ -225,16 +215,4 @@ static void what_is_no_store_is_named(void **state)
         assert_non_null(strstr(error, file->named));
         tls_pack_deinit(&p);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_old_store_is_read_or_the_way_to_convert_it_is_said),
-        cmocka_unit_test(a_text_on_one_line_is_read),
-        cmocka_unit_test(marks_of_an_editor_in_front_do_not_count),
-        cmocka_unit_test(pem_is_read_as_people_save_and_join_it),
-        cmocka_unit_test(what_is_no_store_is_named),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,4 @@
 /* Several TLS records share a system call, and no byte is lost or left waiting by that. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
@@ -16,6 +9,7 @@
 #include "broker/core/net/tls_ciphers.h"
 #include "broker/core/net/tls_internal.h"
 #include "proto/base/rng.h"
+#include "tests/unit/unit.h"
 
 #define LARGE (2 << 20)
 
@@ -81,7 +75,9 @@ static int unread(int fd)
     return size;
 }
 
-static void one_call_moves_several_records(void **state)
+#define PAIR_TEST(name) TEST_WITH(name, pair_open, pair_close)
+
+PAIR_TEST(one_call_moves_several_records)
 {
     struct pair *p = *state;
     static uint8_t bytes[50000];
@@ -93,7 +89,7 @@ static void one_call_moves_several_records(void **state)
 }
 
 /* As in a node, the reader only has a turn if its socket or its buffer has something. */
-static void everything_arrives_through_a_socket_that_is_often_full(void **state)
+PAIR_TEST(everything_arrives_through_a_socket_that_is_often_full)
 {
     struct pair *p = *state;
     uint8_t *sent = mem_alloc(LARGE), *got = mem_alloc(LARGE);
@@ -129,7 +125,7 @@ static void everything_arrives_through_a_socket_that_is_often_full(void **state)
     free(got);
 }
 
-static void the_end_comes_after_the_last_bytes(void **state)
+PAIR_TEST(the_end_comes_after_the_last_bytes)
 {
     struct pair *p = *state;
     char got[8];
@@ -142,23 +138,10 @@ static void the_end_comes_after_the_last_bytes(void **state)
     assert_int_equal(read_ahead_recv(&p->in, p->fds[1], got, sizeof(got)), 0);
 }
 
-static void the_fastest_suite_is_chosen(void **state)
+PAIR_TEST(the_fastest_suite_is_chosen)
 {
     struct pair *p = *state;
     SSL *ssl = tls_conn_share(p->reader);
     assert_string_equal(SSL_get_cipher_name(ssl), "TLS_AES_128_GCM_SHA256");
     SSL_free(ssl);
-}
-
-#define PAIR_TEST(name) cmocka_unit_test_setup_teardown(name, pair_open, pair_close)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        PAIR_TEST(one_call_moves_several_records),
-        PAIR_TEST(everything_arrives_through_a_socket_that_is_often_full),
-        PAIR_TEST(the_end_comes_after_the_last_bytes),
-        PAIR_TEST(the_fastest_suite_is_chosen),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,10 @@
 /* Subjects as Java writes them. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <openssl/crypto.h>
 #include <stdlib.h>
 
 #include "broker/core/net/tls_subject.h"
 #include "proto/base/vec.h"
+#include "tests/unit/unit.h"
 
 /* The name in DER, and what Java 17 prints for it. */
 static const struct {
@@ -71,9 +66,8 @@ static char *text_of(const char *der)
     return out;
 }
 
-static void names_are_written_as_java_does(void **state)
+TEST(names_are_written_as_java_does)
 {
-    (void)state;
     FOR_EACH (n, NAMES, ARRAY_COUNT(NAMES)) {
         char *text = text_of(n->der);
         assert_string_equal(text, n->text);
@@ -82,19 +76,9 @@ static void names_are_written_as_java_does(void **state)
 }
 
 /* Java prints U+FFFD for each byte that is not UTF-8. */
-static void names_that_are_not_utf8_stay_different(void **state)
+TEST(names_that_are_not_utf8_stay_different)
 {
-    (void)state;
     char *text = text_of("3011310f300d060355040314064dfc6c6c6572");
     assert_string_equal(text, "CN=#14064dfc6c6c6572");
     free(text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(names_are_written_as_java_does),
-        cmocka_unit_test(names_that_are_not_utf8_stay_different),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

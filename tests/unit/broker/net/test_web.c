@@ -1,11 +1,4 @@
 /* The HTTP client, against a server on loopback that answers one request. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,6 +7,7 @@
 
 #include "broker/core/net/web.h"
 #include "proto/base/work_queue.h"
+#include "tests/unit/unit.h"
 
 #define OK "HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nhello"
 
@@ -63,9 +57,8 @@ static struct web_answer ask(const char *proxy, struct web_request request)
 }
 
 /* A proxy gets the whole URL in the first line. */
-static void only_the_settings_choose_a_proxy(void **state)
+TEST(only_the_settings_choose_a_proxy)
 {
-    (void)state;
     listen_for("\r\n\r\n", OK);
     setenv("http_proxy", server.url, 1);
     assert_int_equal(ask(NULL, (struct web_request){.method = "GET"}).status, 200);
@@ -77,9 +70,8 @@ static void only_the_settings_choose_a_proxy(void **state)
     assert_non_null(strstr(server.heard, "GET http://"));
 }
 
-static void a_form_has_its_type_its_size_and_the_login(void **state)
+TEST(a_form_has_its_type_its_size_and_the_login)
 {
-    (void)state;
     listen_for("a=1", OK);
     ask(NULL, (struct web_request){
                   .method = "POST", .form = slice_of("a=1&b", 3), .user = "u", .password = "p"});
@@ -88,16 +80,14 @@ static void a_form_has_its_type_its_size_and_the_login(void **state)
     assert_non_null(strstr(server.heard, "Authorization: Basic dTpw\r"));
 }
 
-static void a_redirect_is_not_followed_by_default(void **state)
+TEST(a_redirect_is_not_followed_by_default)
 {
-    (void)state;
     listen_for("\r\n\r\n", "HTTP/1.1 302 Found\r\nlocation: /a\r\ncontent-length: 0\r\n\r\n");
     assert_int_equal(ask(NULL, (struct web_request){.method = "GET"}).status, 302);
 }
 
-static void an_answer_over_the_limit_has_no_status(void **state)
+TEST(an_answer_over_the_limit_has_no_status)
 {
-    (void)state;
     for (size_t most = 4; most <= 5; most++) {
         listen_for("\r\n\r\n", OK);
         struct web_answer a =
@@ -105,15 +95,4 @@ static void an_answer_over_the_limit_has_no_status(void **state)
         assert_int_equal(a.too_large, most == 4);
         assert_int_equal(a.status, most == 4 ? 0 : 200);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_the_settings_choose_a_proxy),
-        cmocka_unit_test(a_form_has_its_type_its_size_and_the_login),
-        cmocka_unit_test(a_redirect_is_not_followed_by_default),
-        cmocka_unit_test(an_answer_over_the_limit_has_no_status),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

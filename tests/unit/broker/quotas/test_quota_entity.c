@@ -1,12 +1,6 @@
 /* Quota entities as resource names, and which entities are valid. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/core/quotas/quota_entity.h"
+#include "tests/unit/unit.h"
 
 static char reason[200];
 
@@ -15,9 +9,8 @@ static enum error_code add(struct quota_entity *e, const char *type, struct slic
     return quota_entity_add(e, slice_from_text(type), name, reason);
 }
 
-static void a_name_is_the_same_whatever_order_its_parts_came_in(void **state)
+TEST(a_name_is_the_same_whatever_order_its_parts_came_in)
 {
-    (void)state;
     struct arena arena;
     arena_init(&arena, 0);
     struct quota_entity a = {0}, b = {0};
@@ -31,9 +24,8 @@ static void a_name_is_the_same_whatever_order_its_parts_came_in(void **state)
     arena_deinit(&arena);
 }
 
-static void any_bytes_come_back_from_a_name(void **state)
+TEST(any_bytes_come_back_from_a_name)
 {
-    (void)state;
     struct arena arena;
     arena_init(&arena, 0);
     static const char *const NAMES[] = {"a b=c,d", "<default>", "100%", "%41", "\xc3\xa9\n", "x"};
@@ -50,9 +42,8 @@ static void any_bytes_come_back_from_a_name(void **state)
     arena_deinit(&arena);
 }
 
-static void names_that_were_never_made_are_refused(void **state)
+TEST(names_that_were_never_made_are_refused)
 {
-    (void)state;
     struct arena arena;
     arena_init(&arena, 0);
     static const char *const WRONG[] = {"user",     "user=%4",       "user=%zz", "what=x",
@@ -64,9 +55,8 @@ static void names_that_were_never_made_are_refused(void **state)
     arena_deinit(&arena);
 }
 
-static void wrong_entities_are_refused(void **state)
+TEST(wrong_entities_are_refused)
 {
-    (void)state;
     struct quota_entity e = {0};
     assert_int_equal(quota_entity_check(&e, reason), ERR_INVALID_REQUEST);
     assert_int_equal(add(&e, "what", SLICE("x")), ERR_INVALID_REQUEST);
@@ -81,9 +71,8 @@ static void wrong_entities_are_refused(void **state)
     assert_int_equal(quota_entity_check(&e, reason), ERR_INVALID_REQUEST);
 }
 
-static void a_quota_fits_its_entity_and_its_type(void **state)
+TEST(a_quota_fits_its_entity_and_its_type)
 {
-    (void)state;
     struct quota_entity user = {0}, ip = {0};
     assert_int_equal(add(&user, "user", SLICE_NULL), ERR_NONE);
     assert_int_equal(add(&ip, "ip", SLICE_NULL), ERR_NONE);
@@ -98,16 +87,4 @@ static void a_quota_fits_its_entity_and_its_type(void **state)
     assert_int_equal(quota_value_check(&user, connections, 5, reason), ERR_INVALID_REQUEST);
     assert_int_equal(quota_value_check(&ip, connections, 5, reason), ERR_NONE);
     assert_int_equal(quota_value_check(&ip, rate, 5, reason), ERR_INVALID_REQUEST);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_name_is_the_same_whatever_order_its_parts_came_in),
-        cmocka_unit_test(any_bytes_come_back_from_a_name),
-        cmocka_unit_test(names_that_were_never_made_are_refused),
-        cmocka_unit_test(wrong_entities_are_refused),
-        cmocka_unit_test(a_quota_fits_its_entity_and_its_type),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

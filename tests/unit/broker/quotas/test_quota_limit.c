@@ -1,15 +1,10 @@
 /* Which quota applies to a client, and what happens when it is used up. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
-
-#include <cmocka.h>
 
 #include "broker/core/quotas/quotas.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/image_resources.h"
+#include "tests/unit/unit.h"
 
 struct kit {
     struct image *img;
@@ -50,7 +45,9 @@ static struct quota_limit limit_of(struct kit *k, const char *client_id, enum qu
                             kind, &k->arena);
 }
 
-static void without_a_quota_there_is_no_limit(void **state)
+#define KIT_TEST(name) TEST_WITH(name, kit_init, kit_deinit)
+
+KIT_TEST(without_a_quota_there_is_no_limit)
 {
     struct kit *k = *state;
     assert_true(limit_of(k, "web", QUOTA_PRODUCE).rate == 0);
@@ -61,7 +58,7 @@ static void without_a_quota_there_is_no_limit(void **state)
                     .rate == 0);
 }
 
-static void the_most_specific_quota_applies(void **state)
+KIT_TEST(the_most_specific_quota_applies)
 {
     struct kit *k = *state;
     static const char *const ENTITIES[] = {
@@ -83,7 +80,7 @@ static void the_most_specific_quota_applies(void **state)
     }
 }
 
-static void each_client_has_its_own_share_of_a_default(void **state)
+KIT_TEST(each_client_has_its_own_share_of_a_default)
 {
     struct kit *k = *state;
     set(k, "client-id=<default>", "consumer_byte_rate", "7");
@@ -93,7 +90,7 @@ static void each_client_has_its_own_share_of_a_default(void **state)
     assert_true(slice_equals_text(app, "client-id=app"));
 }
 
-static void a_quota_of_a_user_is_for_this_user_alone(void **state)
+KIT_TEST(a_quota_of_a_user_is_for_this_user_alone)
 {
     struct kit *k = *state;
     set(k, "user=alice", "producer_byte_rate", "5");
@@ -104,7 +101,7 @@ static void a_quota_of_a_user_is_for_this_user_alone(void **state)
     assert_true(slice_equals_text(of_alice.who, "user=alice"));
 }
 
-static void a_strict_client_is_refused_and_an_older_one_has_to_wait(void **state)
+KIT_TEST(a_strict_client_is_refused_and_an_older_one_has_to_wait)
 {
     struct kit *k = *state;
     struct quotas *qs = quotas_new();
@@ -119,17 +116,4 @@ static void a_strict_client_is_refused_and_an_older_one_has_to_wait(void **state
     assert_int_equal(quotas_mutate(qs, &limit, 1, false, &older_ms), ERR_NONE);
     assert_true(older_ms > 0);
     quotas_free(qs);
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, kit_init, kit_deinit)
-    const struct CMUnitTest tests[] = {
-        TEST(without_a_quota_there_is_no_limit),
-        TEST(the_most_specific_quota_applies),
-        TEST(each_client_has_its_own_share_of_a_default),
-        TEST(a_quota_of_a_user_is_for_this_user_alone),
-        TEST(a_strict_client_is_refused_and_an_older_one_has_to_wait),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,18 +1,12 @@
 /* Rates over sliding windows. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "broker/core/quotas/quota_rate.h"
 #include "proto/base/check.h"
+#include "tests/unit/unit.h"
 
 #define LIMIT 1000.0
 
-static void ten_seconds_worth_may_come_at_once(void **state)
+TEST(ten_seconds_worth_may_come_at_once)
 {
-    (void)state;
     struct quota_rate r = {0};
     quota_rate_record(&r, 10000, 50000);
     assert_int_equal(quota_rate_throttle_ms(&r, LIMIT, 50000), 0);
@@ -20,9 +14,8 @@ static void ten_seconds_worth_may_come_at_once(void **state)
     assert_int_equal(quota_rate_throttle_ms(&r, LIMIT, 50000), 500);
 }
 
-static void who_waits_as_told_gets_its_rate(void **state)
+TEST(who_waits_as_told_gets_its_rate)
 {
-    (void)state;
     struct quota_rate r = {0};
     int64_t now_ms = 1000;
     double sent = 0;
@@ -34,9 +27,8 @@ static void who_waits_as_told_gets_its_rate(void **state)
     assert_true(sent > 0.9 * LIMIT * 100 && sent < 1.15 * LIMIT * 100);
 }
 
-static void what_is_old_or_taken_back_does_not_count(void **state)
+TEST(what_is_old_or_taken_back_does_not_count)
 {
-    (void)state;
     struct quota_rate r = {0};
     quota_rate_record(&r, 50000, 1000);
     assert_true(quota_rate_throttle_ms(&r, LIMIT, 1500) > 10000);
@@ -48,9 +40,8 @@ static void what_is_old_or_taken_back_does_not_count(void **state)
     assert_int_equal(quota_rate_throttle_ms(&r, LIMIT, 12000), 0);
 }
 
-static void many_may_be_taken_at_once_and_are_waited_for(void **state)
+TEST(many_may_be_taken_at_once_and_are_waited_for)
 {
-    (void)state;
     struct quota_tokens t = {0};
     quota_tokens_take(&t, 30000, LIMIT, 50000);
     assert_int_equal(quota_tokens_wait_ms(&t, 50000), 19000);
@@ -58,15 +49,4 @@ static void many_may_be_taken_at_once_and_are_waited_for(void **state)
     for (int i = 0; i < 1000; i++) /* fractions add up */
         quota_tokens_take(&t, 0.1, LIMIT, 69000);
     assert_int_equal(quota_tokens_wait_ms(&t, 69000), 100);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(ten_seconds_worth_may_come_at_once),
-        cmocka_unit_test(who_waits_as_told_gets_its_rate),
-        cmocka_unit_test(many_may_be_taken_at_once_and_are_waited_for),
-        cmocka_unit_test(what_is_old_or_taken_back_does_not_count),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

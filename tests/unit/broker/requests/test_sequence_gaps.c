@@ -1,12 +1,6 @@
 /* When a gap in a producer's sequence is answered with a temporary error. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
-
 #include "broker/core/requests/sequence_gaps.h"
+#include "tests/unit/unit.h"
 
 #define GAP   ERR_OUT_OF_ORDER_SEQUENCE_NUMBER
 #define RETRY ERR_NOT_LEADER_OR_FOLLOWER
@@ -18,17 +12,15 @@ static enum error_code answer(struct sequence_gaps *g, enum error_code err, bool
     return sequence_gaps_answer(g, err, leader_changed, now_ms);
 }
 
-static void a_gap_without_a_cause_is_told_at_once(void **unused)
+TEST(a_gap_without_a_cause_is_told_at_once)
 {
-    (void)unused;
     struct sequence_gaps g = {0};
     assert_int_equal(answer(&g, ERR_UNKNOWN_TOPIC_ID, false, 5), ERR_UNKNOWN_TOPIC_ID);
     assert_int_equal(answer(&g, GAP, false, 5), GAP);
 }
 
-static void batches_in_flight_behind_a_refusal_are_no_gap_however_late(void **unused)
+TEST(batches_in_flight_behind_a_refusal_are_no_gap_however_late)
 {
-    (void)unused;
     const enum error_code refusals[] = {RETRY, ERR_NOT_ENOUGH_REPLICAS, ERR_KAFKA_STORAGE_ERROR};
     for (size_t k = 0; k < sizeof(refusals) / sizeof(refusals[0]); k++) {
         struct sequence_gaps g = {0};
@@ -39,9 +31,8 @@ static void batches_in_flight_behind_a_refusal_are_no_gap_however_late(void **un
     }
 }
 
-static void many_quick_requests_do_not_end_the_second_after_a_refusal(void **unused)
+TEST(many_quick_requests_do_not_end_the_second_after_a_refusal)
 {
-    (void)unused;
     struct sequence_gaps g = {0};
     assert_int_equal(answer(&g, RETRY, false, 0), RETRY);
     for (int now_ms = 0; now_ms < GAP_GRACE_MS; now_ms++)
@@ -49,24 +40,12 @@ static void many_quick_requests_do_not_end_the_second_after_a_refusal(void **unu
     assert_int_equal(answer(&g, GAP, false, GAP_GRACE_MS), GAP);
 }
 
-static void a_slow_producer_learns_of_a_real_gap_after_a_leader_change(void **unused)
+TEST(a_slow_producer_learns_of_a_real_gap_after_a_leader_change)
 {
-    (void)unused;
     struct sequence_gaps g = {0};
     int64_t now_ms = 0;
     for (int i = 0; i < GAP_GRACE_REQUESTS; i++, now_ms += GAP_FORGET_MS / 2)
         assert_int_equal(answer(&g, GAP, true, now_ms), RETRY);
     assert_int_equal(answer(&g, GAP, true, now_ms), GAP);
     assert_int_equal(answer(&g, GAP, true, now_ms + GAP_FORGET_MS), RETRY); /* the next change */
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_gap_without_a_cause_is_told_at_once),
-        cmocka_unit_test(batches_in_flight_behind_a_refusal_are_no_gap_however_late),
-        cmocka_unit_test(many_quick_requests_do_not_end_the_second_after_a_refusal),
-        cmocka_unit_test(a_slow_producer_learns_of_a_real_gap_after_a_leader_change),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

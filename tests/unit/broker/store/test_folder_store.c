@@ -1,15 +1,11 @@
 /* The store in a folder keeps the promises of store.h. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <unistd.h>
 
 #include "broker/features/tier/store/folder.h"
+#include "tests/unit/unit.h"
 
 struct fixture {
     char dir[64], root[80];
@@ -46,7 +42,7 @@ static int tear_down(void **state)
     return system(command);
 }
 
-static void only_a_mark_makes_a_store_of_a_folder(void **state)
+TEST_WITH(only_a_mark_makes_a_store_of_a_folder, set_up, tear_down)
 {
     struct fixture *f = *state;
     struct store_call call = {.key = "c/t/", .size = -1};
@@ -62,7 +58,7 @@ static void only_a_mark_makes_a_store_of_a_folder(void **state)
     store_call_deinit(&call);
 }
 
-static void a_range_is_exact_or_an_error(void **state)
+TEST_WITH(a_range_is_exact_or_an_error, set_up, tear_down)
 {
     struct fixture *f = *state;
     struct store_call call = {.key = "c/stores/id", .position = 2, .size = 3};
@@ -74,7 +70,7 @@ static void a_range_is_exact_or_an_error(void **state)
     store_call_deinit(&call);
 }
 
-static void a_long_list_names_each_key_once_while_they_are_deleted(void **state)
+TEST_WITH(a_long_list_names_each_key_once_while_they_are_deleted, set_up, tear_down)
 {
     struct fixture *f = *state;
     struct store_call call = {.key = "c/t/"}, folders = {.key = "c/", .folders = true};
@@ -101,15 +97,4 @@ static void a_long_list_names_each_key_once_while_they_are_deleted(void **state)
     assert_int_equal(folders.keys.count, 1);
     store_call_deinit(&call);
     store_call_deinit(&folders);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(only_a_mark_makes_a_store_of_a_folder, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_range_is_exact_or_an_error, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(a_long_list_names_each_key_once_while_they_are_deleted,
-                                        set_up, tear_down),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

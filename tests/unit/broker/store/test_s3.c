@@ -1,9 +1,4 @@
 /* The pure parts of the S3 store. AWS's addresses are only text here. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -12,6 +7,7 @@
 #include "broker/features/tier/store/sigv4.h"
 #include "broker/features/tier/store/xml.h"
 #include "proto/base/vec.h"
+#include "tests/unit/unit.h"
 
 static const char *place(const char *url, const char *endpoint, const char *region)
 {
@@ -23,9 +19,8 @@ static const char *place(const char *url, const char *endpoint, const char *regi
     return text;
 }
 
-static void the_bucket_is_in_the_host_name_only_for_aws_and_a_name_without_dots(void **state)
+TEST(the_bucket_is_in_the_host_name_only_for_aws_and_a_name_without_dots)
 {
-    (void)state;
     static const char *const CASES[][4] = {
         {"s3://b", NULL, "eu-west-1", "https://b.s3.eu-west-1.amazonaws.com/"},
         {"s3://b/p/q/", NULL, "cn-north-1", "https://b.s3.cn-north-1.amazonaws.com.cn/p/q/"},
@@ -44,9 +39,8 @@ static void the_bucket_is_in_the_host_name_only_for_aws_and_a_name_without_dots(
         assert_string_equal(place(CASES[i][0], CASES[i][1], CASES[i][2]), CASES[i][3]);
 }
 
-static void credentials_are_asked_for_where_the_sdks_ask(void **state)
+TEST(credentials_are_asked_for_where_the_sdks_ask)
 {
-    (void)state;
     char url[ADDRESS_SIZE];
     address_of_sts(NULL, "eu-west-1", url);
     assert_string_equal(url, "https://sts.eu-west-1.amazonaws.com/");
@@ -70,9 +64,8 @@ static const char *endpoint_with(const char *variable, const char *value)
     return found != NULL ? found : "AWS";
 }
 
-static void the_endpoint_is_the_one_that_the_sdks_take(void **state)
+TEST(the_endpoint_is_the_one_that_the_sdks_take)
 {
-    (void)state;
     char path[32];
     FILE *file = tmpfile();
     fputs("[profile a]\nendpoint_url = of-a\n[profile b]\nservices = own\nendpoint_url = of-b\n"
@@ -91,18 +84,16 @@ static void the_endpoint_is_the_one_that_the_sdks_take(void **state)
     fclose(file);
 }
 
-static void a_query_is_encoded_as_it_is_signed(void **state)
+TEST(a_query_is_encoded_as_it_is_signed)
 {
-    (void)state;
     struct buffer out = {0};
     sigv4_encode(&out, SLICE("a/b c+=~_.-\xc3\xa4"));
     assert_true(slice_equals_text(buffer_slice(&out), "a%2Fb%20c%2B%3D~_.-%C3%A4"));
     buffer_deinit(&out);
 }
 
-static void an_element_counts_only_if_it_is_whole_and_fits(void **state)
+TEST(an_element_counts_only_if_it_is_whole_and_fits)
 {
-    (void)state;
     char text[8];
     struct slice xml =
         SLICE("<L a=\"b\"><KeyCount>2</KeyCount><Key/><Key>a&amp;&#x2B;&#47;</Key></L>");
@@ -116,15 +107,4 @@ static void an_element_counts_only_if_it_is_whole_and_fits(void **state)
     assert_false(xml_text(SLICE("<K>a\nb</K>"), "K", text, sizeof(text)));
     assert_false(xml_text(SLICE("<K>&amp</K>"), "K", text, sizeof(text)));
     assert_string_equal(text, "");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_bucket_is_in_the_host_name_only_for_aws_and_a_name_without_dots),
-        cmocka_unit_test(credentials_are_asked_for_where_the_sdks_ask),
-        cmocka_unit_test(the_endpoint_is_the_one_that_the_sdks_take),
-        cmocka_unit_test(a_query_is_encoded_as_it_is_signed),
-        cmocka_unit_test(an_element_counts_only_if_it_is_whole_and_fits)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -24,9 +24,8 @@ static void assert_reduced(const char *partitions, const char *wanted)
     arena_deinit(&arena);
 }
 
-static void a_row_about_several_topics_names_only_the_visible_ones(void **state)
+TEST(a_row_about_several_topics_names_only_the_visible_ones)
 {
-    (void)state;
     assert_reduced("a:0-2,5 top-secret:1 z:0", "a:0-2,5 z:0");
     assert_reduced("a:0 top-secre...", "a:0...");
     assert_reduced("top-secret:1", NULL);
@@ -49,16 +48,14 @@ static bool throttle_is_told(enum acl_operation more)
     return told;
 }
 
-static void a_throttle_needs_the_right_to_see_settings(void **state)
+TEST(a_throttle_needs_the_right_to_see_settings)
 {
-    (void)state;
     assert_false(throttle_is_told(ACL_READ));
     assert_true(throttle_is_told(ACL_DESCRIBE_CONFIGS));
 }
 
-static void transactional_ids_and_producer_ids_need_their_own_rights(void **state)
+TEST(transactional_ids_and_producer_ids_need_their_own_rights)
 {
-    (void)state;
     enum acl_operation more = ACL_DESCRIBE;
     struct visibility visibility = {allows, &more};
     struct events_row timeout = {.resource = SLICE("transaction"), .subject = SLICE("top-secret")};
@@ -69,14 +66,4 @@ static void transactional_ids_and_producer_ids_need_their_own_rights(void **stat
     assert_false(visibility_reduce(visibility, NULL, &timeout));
     assert_true(visibility_reduce(visibility, NULL, &marker));
     assert_int_equal(marker.new_value.size, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_row_about_several_topics_names_only_the_visible_ones),
-        cmocka_unit_test(a_throttle_needs_the_right_to_see_settings),
-        cmocka_unit_test(transactional_ids_and_producer_ids_need_their_own_rights),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

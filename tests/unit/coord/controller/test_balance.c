@@ -63,9 +63,8 @@ static void begin(struct kit *k, int32_t brokers, int32_t partitions)
     assert_int_equal(kit_topic(k, "b", partitions, 3), ERR_NONE);
 }
 
-static void a_new_broker_gets_its_share_of_replicas_and_leaderships(void **unused)
+TEST(a_new_broker_gets_its_share_of_replicas_and_leaderships)
 {
-    (void)unused;
     struct kit k;
     begin(&k, 3, 12);
     join(&k, 4, NULL);
@@ -77,9 +76,8 @@ static void a_new_broker_gets_its_share_of_replicas_and_leaderships(void **unuse
     kit_deinit(&k);
 }
 
-static void from_three_to_six(void **unused)
+TEST(from_three_to_six)
 {
-    (void)unused;
     struct kit k;
     begin(&k, 3, 30);
     for (int32_t id = 4; id <= 6; id++)
@@ -92,9 +90,8 @@ static void from_three_to_six(void **unused)
     kit_deinit(&k);
 }
 
-static void leaderships_become_even_between_brokers_that_share_no_partition(void **unused)
+TEST(leaderships_become_even_between_brokers_that_share_no_partition)
 {
-    (void)unused;
     static const int32_t REPLICAS[][2] = {{1, 2}, {1, 4}, {2, 3}, {4, 3}};
     struct kit k;
     kit_init(&k);
@@ -123,9 +120,8 @@ static int64_t bytes_at(struct kit *k, const struct balance_sizes *sizes, int32_
     return bytes;
 }
 
-static void two_replicas_do_not_meet_on_a_rack(void **unused)
+TEST(two_replicas_do_not_meet_on_a_rack)
 {
-    (void)unused;
     struct kit k;
     kit_init(&k);
     static const char *const RACKS[] = {"x", "y", "z"};
@@ -149,9 +145,8 @@ static void two_replicas_do_not_meet_on_a_rack(void **unused)
 }
 
 /* Every third partition is ten times as large as the others. All large ones are on one broker. */
-static void bytes_become_even_too(void **unused)
+TEST(bytes_become_even_too)
 {
-    (void)unused;
     struct kit k;
     struct balance_sizes sizes = {0};
     kit_init(&k);
@@ -171,9 +166,8 @@ static void bytes_become_even_too(void **unused)
 }
 
 /* Balancing ends because an exchange gains much more than the partitions grow meanwhile. */
-static void balancing_ends_while_partitions_grow(void **unused)
+TEST(balancing_ends_while_partitions_grow)
 {
-    (void)unused;
     for (uint32_t seed = 1; seed <= 20; seed++) {
         struct kit k;
         struct balance_sizes sizes = {0};
@@ -200,9 +194,8 @@ static void balancing_ends_while_partitions_grow(void **unused)
     }
 }
 
-static void nothing_moves_while_a_broker_is_down(void **unused)
+TEST(nothing_moves_while_a_broker_is_down)
 {
-    (void)unused;
     struct kit k;
     begin(&k, 3, 12);
     join(&k, 4, NULL);
@@ -214,9 +207,8 @@ static void nothing_moves_while_a_broker_is_down(void **unused)
 }
 
 /* A broker that came back may be behind for a long time. Balancing is not finished meanwhile. */
-static void a_partition_that_is_behind_waits_for_its_move(void **unused)
+TEST(a_partition_that_is_behind_waits_for_its_move)
 {
-    (void)unused;
     struct kit k;
     begin(&k, 3, 4);
     join(&k, 4, NULL);
@@ -228,9 +220,8 @@ static void a_partition_that_is_behind_waits_for_its_move(void **unused)
     kit_deinit(&k);
 }
 
-static void what_people_placed_by_hand_stays_until_a_broker_comes(void **unused)
+TEST(what_people_placed_by_hand_stays_until_a_broker_comes)
 {
-    (void)unused;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 3);
@@ -278,9 +269,8 @@ static void assert_fills(struct kit *k, struct controller *c, int64_t now_ms)
     assert_int_equal(look(k, c, now_ms + 1000), 0);
 }
 
-static void the_next_controller_goes_on_where_one_stopped(void **unused)
+TEST(the_next_controller_goes_on_where_one_stopped)
 {
-    (void)unused;
     struct kit k;
     begin(&k, 3, 12);
     struct controller *first = controller_begin(&k);
@@ -292,9 +282,8 @@ static void the_next_controller_goes_on_where_one_stopped(void **unused)
     kit_deinit(&k);
 }
 
-static void a_new_broker_with_a_topic_of_its_first_second_is_filled_all_the_same(void **unused)
+TEST(a_new_broker_with_a_topic_of_its_first_second_is_filled_all_the_same)
 {
-    (void)unused;
     struct kit k;
     begin(&k, 3, 12);
     struct controller *c = controller_begin(&k);
@@ -307,9 +296,8 @@ static void a_new_broker_with_a_topic_of_its_first_second_is_filled_all_the_same
     kit_deinit(&k);
 }
 
-static void a_broker_whose_drain_is_canceled_gets_its_share_again(void **unused)
+TEST(a_broker_whose_drain_is_canceled_gets_its_share_again)
 {
-    (void)unused;
     struct kit k;
     begin(&k, 4, 12);
     struct controller *c = controller_begin(&k);
@@ -355,9 +343,8 @@ static int checks(struct kit *k, struct controller *c, int64_t *now_ms, int coun
     return commands;
 }
 
-static void disks_that_became_uneven_are_made_even_once(void **unused)
+TEST(disks_that_became_uneven_are_made_even_once)
 {
-    (void)unused;
     struct kit k;
     struct balance_sizes sizes = {0};
     struct controller *c = begin_uneven(&k, 4 * GB, &sizes);
@@ -374,9 +361,8 @@ static void disks_that_became_uneven_are_made_even_once(void **unused)
     kit_deinit(&k);
 }
 
-static void a_small_difference_or_half_an_answer_moves_nothing(void **unused)
+TEST(a_small_difference_or_half_an_answer_moves_nothing)
 {
-    (void)unused;
     struct kit k;
     struct balance_sizes sizes = {0};
     /* Broker 1 has 10 GB and the others have 8 GB. That difference is too large to end balancing,
@@ -393,9 +379,8 @@ static void a_small_difference_or_half_an_answer_moves_nothing(void **unused)
     kit_deinit(&k);
 }
 
-static void what_no_move_makes_more_even_stays_and_is_not_tried(void **unused)
+TEST(what_no_move_makes_more_even_stays_and_is_not_tried)
 {
-    (void)unused;
     struct kit k;
     struct balance_sizes sizes = {0};
     struct controller *c = begin_uneven(&k, GB, &sizes);
@@ -408,9 +393,8 @@ static void what_no_move_makes_more_even_stays_and_is_not_tried(void **unused)
 }
 
 /* Partitions grow at different rates, and retention deletes old records. */
-static void nothing_moves_to_and_fro_while_partitions_grow(void **unused)
+TEST(nothing_moves_to_and_fro_while_partitions_grow)
 {
-    (void)unused;
     for (uint32_t seed = 1; seed <= 10; seed++) {
         struct kit k;
         struct balance_sizes sizes = {0};
@@ -447,9 +431,8 @@ static void give_marks(struct kit *k)
     assert_int_equal(marks.list.count, 0);
 }
 
-static void a_broker_that_was_emptied_by_hand_is_not_new(void **unused)
+TEST(a_broker_that_was_emptied_by_hand_is_not_new)
 {
-    (void)unused;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 3);
@@ -466,9 +449,8 @@ static void a_broker_that_was_emptied_by_hand_is_not_new(void **unused)
     kit_deinit(&k);
 }
 
-static void a_mark_goes_with_its_broker(void **unused)
+TEST(a_mark_goes_with_its_broker)
 {
-    (void)unused;
     struct kit k;
     begin(&k, 4, 1);
     give_marks(&k);
@@ -487,9 +469,8 @@ static void want_drain(struct kit *k, int32_t node_id, bool wanted)
     assert_int_equal(drain_is_wanted(kit_image(k), node_id), wanted);
 }
 
-static void a_drained_broker_gives_everything_away_and_gets_nothing(void **unused)
+TEST(a_drained_broker_gives_everything_away_and_gets_nothing)
 {
-    (void)unused;
     struct kit k;
     char reason[200];
     begin(&k, 4, 12);
@@ -512,9 +493,8 @@ static void a_drained_broker_gives_everything_away_and_gets_nothing(void **unuse
     kit_deinit(&k);
 }
 
-static void drain_is_refused_where_the_rest_cannot_carry_it(void **unused)
+TEST(drain_is_refused_where_the_rest_cannot_carry_it)
 {
-    (void)unused;
     struct kit k;
     char reason[200];
     begin(&k, 4, 12);
@@ -527,9 +507,8 @@ static void drain_is_refused_where_the_rest_cannot_carry_it(void **unused)
     kit_deinit(&k);
 }
 
-static void drain_is_refused_where_only_the_dead_broker_has_the_data(void **unused)
+TEST(drain_is_refused_where_only_the_dead_broker_has_the_data)
 {
-    (void)unused;
     struct kit k;
     char reason[200];
     begin(&k, 4, 1);
@@ -541,9 +520,8 @@ static void drain_is_refused_where_only_the_dead_broker_has_the_data(void **unus
     kit_deinit(&k);
 }
 
-static void a_drained_broker_comes_back_only_when_that_was_canceled(void **unused)
+TEST(a_drained_broker_comes_back_only_when_that_was_canceled)
 {
-    (void)unused;
     struct kit k;
     begin(&k, 3, 1);
     join(&k, 4, NULL);
@@ -556,33 +534,4 @@ static void a_drained_broker_comes_back_only_when_that_was_canceled(void **unuse
     want_drain(&k, 4, false);
     assert_int_equal(kit_register(&k, 4, 3, -1, NULL), ERR_NONE);
     kit_deinit(&k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_new_broker_gets_its_share_of_replicas_and_leaderships),
-        cmocka_unit_test(from_three_to_six),
-        cmocka_unit_test(leaderships_become_even_between_brokers_that_share_no_partition),
-        cmocka_unit_test(two_replicas_do_not_meet_on_a_rack),
-        cmocka_unit_test(bytes_become_even_too),
-        cmocka_unit_test(balancing_ends_while_partitions_grow),
-        cmocka_unit_test(nothing_moves_while_a_broker_is_down),
-        cmocka_unit_test(a_partition_that_is_behind_waits_for_its_move),
-        cmocka_unit_test(what_people_placed_by_hand_stays_until_a_broker_comes),
-        cmocka_unit_test(the_next_controller_goes_on_where_one_stopped),
-        cmocka_unit_test(a_new_broker_with_a_topic_of_its_first_second_is_filled_all_the_same),
-        cmocka_unit_test(a_broker_whose_drain_is_canceled_gets_its_share_again),
-        cmocka_unit_test(disks_that_became_uneven_are_made_even_once),
-        cmocka_unit_test(a_small_difference_or_half_an_answer_moves_nothing),
-        cmocka_unit_test(what_no_move_makes_more_even_stays_and_is_not_tried),
-        cmocka_unit_test(nothing_moves_to_and_fro_while_partitions_grow),
-        cmocka_unit_test(a_broker_that_was_emptied_by_hand_is_not_new),
-        cmocka_unit_test(a_mark_goes_with_its_broker),
-        cmocka_unit_test(a_drained_broker_gives_everything_away_and_gets_nothing),
-        cmocka_unit_test(drain_is_refused_where_the_rest_cannot_carry_it),
-        cmocka_unit_test(drain_is_refused_where_only_the_dead_broker_has_the_data),
-        cmocka_unit_test(a_drained_broker_comes_back_only_when_that_was_canceled),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

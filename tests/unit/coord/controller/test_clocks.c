@@ -27,9 +27,8 @@ static struct clock_vote vote_of(int brokers, const int64_t *walls_ms, int64_t n
     vote_of((int)(sizeof((int64_t[]){__VA_ARGS__}) / sizeof(int64_t)), (int64_t[]){__VA_ARGS__},   \
             now_ms)
 
-static void most_clocks_decide(void **unused)
+TEST(most_clocks_decide)
 {
-    (void)unused;
     assert_int_equal(VOTE(5, WALL_MS).wall_ms, WALL_MS);
     assert_int_equal(VOTE(5, WALL_MS + 9, WALL_MS).clocks, 2);
     assert_int_equal(VOTE(5, WALL_MS + MONTH_MS, WALL_MS, WALL_MS + 9).wall_ms, WALL_MS);
@@ -39,18 +38,16 @@ static void most_clocks_decide(void **unused)
     assert_int_equal(VOTE(5, WALL_MS, 0, WALL_MS + MONTH_MS).clocks, 0);
 }
 
-static void silent_brokers_count_for_a_while_and_older_ones_never(void **unused)
+TEST(silent_brokers_count_for_a_while_and_older_ones_never)
 {
-    (void)unused;
     assert_int_equal(VOTE(5, WALL_MS, SILENT, SILENT).clocks, 0);
     assert_int_equal(VOTE(5, WALL_MS, WALL_MS, SILENT).clocks, 2);
     assert_int_equal(VOTE(CLOCKS_SILENCE_MS, WALL_MS, SILENT, SILENT).clocks, 1);
     assert_int_equal(VOTE(5, CLOCK_NOT_TOLD, WALL_MS, CLOCK_NOT_TOLD).clocks, 1);
 }
 
-static void the_clock_of_a_stopped_broker_goes_on_for_a_while(void **unused)
+TEST(the_clock_of_a_stopped_broker_goes_on_for_a_while)
 {
-    (void)unused;
     struct kit k;
     struct clocks c = {0};
     kit_init(&k);
@@ -62,14 +59,4 @@ static void the_clock_of_a_stopped_broker_goes_on_for_a_while(void **unused)
     assert_int_equal(clocks_vote(&c, kit_image(&k), CLOCKS_SILENCE_MS).clocks, 1);
     clocks_deinit(&c);
     kit_deinit(&k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(most_clocks_decide),
-        cmocka_unit_test(silent_brokers_count_for_a_while_and_older_ones_never),
-        cmocka_unit_test(the_clock_of_a_stopped_broker_goes_on_for_a_while),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

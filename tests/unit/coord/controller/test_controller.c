@@ -104,9 +104,8 @@ static bool fenced(struct bench *b, int32_t node_id)
     return image_find_broker(kit_image(&b->k), node_id)->fenced;
 }
 
-static void a_broker_registers_catches_up_and_is_unfenced(void **state)
+TEST(a_broker_registers_catches_up_and_is_unfenced)
 {
-    (void)state;
     struct bench b;
     bench_init(&b);
     assert_int_equal(hello(&b, 1, 1, 11), ERR_NONE);
@@ -135,9 +134,8 @@ static void join(struct bench *b, int32_t node_id, int32_t life, uint64_t connec
     assert_false(fenced(b, node_id));
 }
 
-static void silence_fences_after_the_session_timeout(void **state)
+TEST(silence_fences_after_the_session_timeout)
 {
-    (void)state;
     struct bench b;
     bench_init(&b);
     join(&b, 1, 1, 11);
@@ -150,9 +148,8 @@ static void silence_fences_after_the_session_timeout(void **state)
     bench_deinit(&b);
 }
 
-static void who_is_heard_but_granted_nothing_is_not_fenced(void **state)
+TEST(who_is_heard_but_granted_nothing_is_not_fenced)
 {
-    (void)state;
     struct bench b;
     bench_init(&b);
     join(&b, 1, 1, 11);
@@ -172,9 +169,8 @@ static void who_is_heard_but_granted_nothing_is_not_fenced(void **state)
     bench_deinit(&b);
 }
 
-static void a_refused_connection_fences_at_once(void **state)
+TEST(a_refused_connection_fences_at_once)
 {
-    (void)state;
     struct bench b;
     bench_init(&b);
     join(&b, 1, 1, 11);
@@ -187,9 +183,8 @@ static void a_refused_connection_fences_at_once(void **state)
     bench_deinit(&b);
 }
 
-static void a_broker_that_connected_again_is_not_fenced_by_an_old_probe(void **state)
+TEST(a_broker_that_connected_again_is_not_fenced_by_an_old_probe)
 {
-    (void)state;
     struct bench b;
     bench_init(&b);
     join(&b, 1, 1, 11);
@@ -201,9 +196,8 @@ static void a_broker_that_connected_again_is_not_fenced_by_an_old_probe(void **s
 }
 
 /* Two processes use the same broker id. */
-static void a_second_process_is_refused_while_the_first_lives(void **state)
+TEST(a_second_process_is_refused_while_the_first_lives)
 {
-    (void)state;
     struct bench b;
     bench_init(&b);
     join(&b, 1, 1, 11);
@@ -213,9 +207,8 @@ static void a_second_process_is_refused_while_the_first_lives(void **state)
     bench_deinit(&b);
 }
 
-static void a_restarted_process_takes_over_at_once(void **state)
+TEST(a_restarted_process_takes_over_at_once)
 {
-    (void)state;
     struct bench b;
     bench_init(&b);
     join(&b, 1, 1, 11);
@@ -227,9 +220,8 @@ static void a_restarted_process_takes_over_at_once(void **state)
     bench_deinit(&b);
 }
 
-static void a_hello_that_knows_no_later_registration_changes_nothing(void **state)
+TEST(a_hello_that_knows_no_later_registration_changes_nothing)
 {
-    (void)state;
     struct bench b;
     struct image_endpoint endpoint;
     bench_init(&b);
@@ -249,9 +241,8 @@ static void a_hello_that_knows_no_later_registration_changes_nothing(void **stat
     bench_deinit(&b);
 }
 
-static void all_brokers_restarted_together_need_no_timeout(void **state)
+TEST(all_brokers_restarted_together_need_no_timeout)
 {
-    (void)state;
     struct bench b;
     bench_init(&b);
     for (int32_t id = 1; id <= 3; id++)
@@ -265,9 +256,8 @@ static void all_brokers_restarted_together_need_no_timeout(void **state)
 
 /* The timeout counts from when the previous controller fell silent. Any lease that it granted has
  * expired by then. */
-static void a_new_controller_waits_a_session_timeout(void **state)
+TEST(a_new_controller_waits_a_session_timeout)
 {
-    (void)state;
     struct bench b;
     bench_init(&b);
     join(&b, 1, 1, 11);
@@ -282,9 +272,8 @@ static void a_new_controller_waits_a_session_timeout(void **state)
     bench_deinit(&b);
 }
 
-static void a_new_controller_asks_all_and_fences_at_once_who_refuses(void **state)
+TEST(a_new_controller_asks_all_and_fences_at_once_who_refuses)
 {
-    (void)state;
     struct bench b;
     bench_init(&b);
     join(&b, 1, 1, 11);
@@ -303,9 +292,8 @@ static void a_new_controller_asks_all_and_fences_at_once_who_refuses(void **stat
     bench_deinit(&b);
 }
 
-static void its_own_pause_is_not_held_against_brokers(void **state)
+TEST(its_own_pause_is_not_held_against_brokers)
 {
-    (void)state;
     struct bench b;
     bench_init(&b);
     join(&b, 1, 1, 11);
@@ -316,9 +304,8 @@ static void its_own_pause_is_not_held_against_brokers(void **state)
     bench_deinit(&b);
 }
 
-static void a_broker_that_wants_to_leave_may_go_when_its_work_is_elsewhere(void **state)
+TEST(a_broker_that_wants_to_leave_may_go_when_its_work_is_elsewhere)
 {
-    (void)state;
     struct bench b;
     bench_init(&b);
     join(&b, 1, 1, 11);
@@ -335,9 +322,8 @@ static void a_broker_that_wants_to_leave_may_go_when_its_work_is_elsewhere(void 
     bench_deinit(&b);
 }
 
-static void commands_under_way_are_not_proposed_again(void **state)
+TEST(commands_under_way_are_not_proposed_again)
 {
-    (void)state;
     struct bench b;
     bench_init(&b);
     struct image_endpoint endpoint;
@@ -354,9 +340,8 @@ static void commands_under_way_are_not_proposed_again(void **state)
     bench_deinit(&b);
 }
 
-static void leaderships_return_to_the_preferred_replicas(void **state)
+TEST(leaderships_return_to_the_preferred_replicas)
 {
-    (void)state;
     struct bench b;
     bench_init(&b);
     join(&b, 1, 1, 11);
@@ -397,9 +382,8 @@ static void three_and_a_new_controller(struct bench *b)
     controller_activate(b->c, kit_image(&b->k), b->now_ms);
 }
 
-static void brokers_that_died_together_all_stay_in_sync(void **state)
+TEST(brokers_that_died_together_all_stay_in_sync)
 {
-    (void)state;
     for (int silent = 0; silent <= 1; silent++) {
         struct bench b;
         three_and_a_new_controller(&b);
@@ -418,9 +402,8 @@ static void brokers_that_died_together_all_stay_in_sync(void **state)
     }
 }
 
-static void they_also_stay_in_sync_beside_a_broker_that_lives(void **state)
+TEST(they_also_stay_in_sync_beside_a_broker_that_lives)
 {
-    (void)state;
     struct bench b;
     three_and_a_new_controller(&b);
     join(&b, 4, 1, 14);
@@ -433,9 +416,8 @@ static void they_also_stay_in_sync_beside_a_broker_that_lives(void **state)
     bench_deinit(&b);
 }
 
-static void a_fence_waits_only_until_one_broker_is_known_to_live(void **state)
+TEST(a_fence_waits_only_until_one_broker_is_known_to_live)
 {
-    (void)state;
     struct bench b;
     three_and_a_new_controller(&b);
     refuse_connect(&b, 1);
@@ -445,9 +427,8 @@ static void a_fence_waits_only_until_one_broker_is_known_to_live(void **state)
     bench_deinit(&b);
 }
 
-static void a_broker_that_dies_while_it_starts_is_not_waited_for(void **state)
+TEST(a_broker_that_dies_while_it_starts_is_not_waited_for)
 {
-    (void)state;
     struct bench b;
     bench_init(&b);
     kit_level(&b.k, LEVEL_LOGS_COMPARED);
@@ -456,30 +437,4 @@ static void a_broker_that_dies_while_it_starts_is_not_waited_for(void **state)
     tick(&b, TIMEOUT);
     assert_false(image_find_broker(kit_image(&b.k), 1)->starting);
     bench_deinit(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_broker_registers_catches_up_and_is_unfenced),
-        cmocka_unit_test(silence_fences_after_the_session_timeout),
-        cmocka_unit_test(who_is_heard_but_granted_nothing_is_not_fenced),
-        cmocka_unit_test(a_refused_connection_fences_at_once),
-        cmocka_unit_test(a_broker_that_connected_again_is_not_fenced_by_an_old_probe),
-        cmocka_unit_test(a_second_process_is_refused_while_the_first_lives),
-        cmocka_unit_test(a_restarted_process_takes_over_at_once),
-        cmocka_unit_test(a_hello_that_knows_no_later_registration_changes_nothing),
-        cmocka_unit_test(all_brokers_restarted_together_need_no_timeout),
-        cmocka_unit_test(a_new_controller_waits_a_session_timeout),
-        cmocka_unit_test(a_new_controller_asks_all_and_fences_at_once_who_refuses),
-        cmocka_unit_test(its_own_pause_is_not_held_against_brokers),
-        cmocka_unit_test(a_broker_that_wants_to_leave_may_go_when_its_work_is_elsewhere),
-        cmocka_unit_test(commands_under_way_are_not_proposed_again),
-        cmocka_unit_test(leaderships_return_to_the_preferred_replicas),
-        cmocka_unit_test(brokers_that_died_together_all_stay_in_sync),
-        cmocka_unit_test(they_also_stay_in_sync_beside_a_broker_that_lives),
-        cmocka_unit_test(a_fence_waits_only_until_one_broker_is_known_to_live),
-        cmocka_unit_test(a_broker_that_dies_while_it_starts_is_not_waited_for),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

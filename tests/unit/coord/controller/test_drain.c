@@ -37,9 +37,8 @@ static void end(struct kit *k, struct controller *c)
     kit_deinit(k);
 }
 
-static void of_two_dead_brokers_neither_keeps_the_other(void **unused)
+TEST(of_two_dead_brokers_neither_keeps_the_other)
 {
-    (void)unused;
     struct kit k;
     struct controller *c = begin(&k, 5);
     int64_t now_ms = drain_looks(&k, c, 1000050);
@@ -55,9 +54,8 @@ static void of_two_dead_brokers_neither_keeps_the_other(void **unused)
     end(&k, c);
 }
 
-static void a_living_broker_goes_though_a_dead_one_goes_too(void **unused)
+TEST(a_living_broker_goes_though_a_dead_one_goes_too)
 {
-    (void)unused;
     struct kit k;
     struct controller *c = begin(&k, 5);
     int64_t now_ms = drain_looks(&k, c, 1000050);
@@ -70,9 +68,8 @@ static void a_living_broker_goes_though_a_dead_one_goes_too(void **unused)
     end(&k, c);
 }
 
-static void replicas_of_a_broker_that_was_unregistered_are_made_anew(void **unused)
+TEST(replicas_of_a_broker_that_was_unregistered_are_made_anew)
 {
-    (void)unused;
     struct kit k;
     struct controller *c = begin(&k, 4);
     int64_t now_ms = drain_looks(&k, c, 1000050);
@@ -91,9 +88,8 @@ static void demotion_set(struct kit *k, int32_t id, int8_t kind)
     assert_int_equal(KIT_RUN(k, demote_broker, &c), ERR_NONE);
 }
 
-static void slow_brokers_are_balanced_and_drained_onto_new_ones(void **unused)
+TEST(slow_brokers_are_balanced_and_drained_onto_new_ones)
 {
-    (void)unused;
     struct kit k;
     struct controller *c = begin(&k, 3);
     int64_t now_ms = drain_looks(&k, c, 1000050);
@@ -112,9 +108,8 @@ static void slow_brokers_are_balanced_and_drained_onto_new_ones(void **unused)
     end(&k, c);
 }
 
-static void a_slow_broker_takes_the_replicas_that_no_other_can(void **unused)
+TEST(a_slow_broker_takes_the_replicas_that_no_other_can)
 {
-    (void)unused;
     struct kit k;
     struct controller *c = begin(&k, 4);
     demotion_set(&k, 4, DEMOTION_SLOW);
@@ -124,16 +119,4 @@ static void a_slow_broker_takes_the_replicas_that_no_other_can(void **unused)
     demotion_set(&k, 4, DEMOTION_NONE);
     finish_moves(&k);
     end(&k, c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(slow_brokers_are_balanced_and_drained_onto_new_ones),
-        cmocka_unit_test(a_slow_broker_takes_the_replicas_that_no_other_can),
-        cmocka_unit_test(of_two_dead_brokers_neither_keeps_the_other),
-        cmocka_unit_test(a_living_broker_goes_though_a_dead_one_goes_too),
-        cmocka_unit_test(replicas_of_a_broker_that_was_unregistered_are_made_anew),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

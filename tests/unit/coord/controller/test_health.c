@@ -94,7 +94,9 @@ static const char *after(struct world *w, int64_t ms)
     return text;
 }
 
-static void a_broker_waits_longer_each_time_also_with_a_new_controller(void **state)
+#define KIT_TEST(name) TEST_WITH(name, begin, end)
+
+KIT_TEST(a_broker_waits_longer_each_time_also_with_a_new_controller)
 {
     struct world *w = *state;
     for (int64_t wait_ms = 5000; wait_ms <= 20000; wait_ms *= 2) {
@@ -117,7 +119,7 @@ static void a_broker_waits_longer_each_time_also_with_a_new_controller(void **st
     assert_int_equal(broker(w, 2)->demotion.count, 1);
 }
 
-static void a_recovered_broker_that_fails_again_is_demoted_as_before(void **state)
+KIT_TEST(a_recovered_broker_that_fails_again_is_demoted_as_before)
 {
     struct world *w = *state;
     const char *const recovered[] = {",,", ",unreached,", ",unreached,"};
@@ -133,7 +135,7 @@ static void a_recovered_broker_that_fails_again_is_demoted_as_before(void **stat
     }
 }
 
-static void only_a_leader_that_cannot_hand_over_is_failed_over(void **state)
+KIT_TEST(only_a_leader_that_cannot_hand_over_is_failed_over)
 {
     struct world *w = *state;
     w->of[1].cut_ms[2] = w->of[1].cut_ms[3] = w->now_ms;
@@ -147,7 +149,7 @@ static void only_a_leader_that_cannot_hand_over_is_failed_over(void **state)
     assert_true(broker(w, 1)->demotion.fails_over);
 }
 
-static void a_disk_that_is_slow_only_while_replicas_are_copied_demotes_nobody(void **state)
+KIT_TEST(a_disk_that_is_slow_only_while_replicas_are_copied_demotes_nobody)
 {
     struct world *w = *state;
     int copied = 0;
@@ -163,7 +165,7 @@ static void a_disk_that_is_slow_only_while_replicas_are_copied_demotes_nobody(vo
     assert_false(w->of[1].advice.pauses); /* it did not help, and moves have to end */
 }
 
-static void a_hung_folder_counts_but_not_one_large_sync(void **state)
+KIT_TEST(a_hung_folder_counts_but_not_one_large_sync)
 {
     struct world *w = *state;
     w->of[1].large_sync = true;
@@ -174,7 +176,7 @@ static void a_hung_folder_counts_but_not_one_large_sync(void **state)
     assert_false(broker(w, 3)->fenced);
 }
 
-static void a_harm_of_all_or_most_demotes_nobody(void **state)
+KIT_TEST(a_harm_of_all_or_most_demotes_nobody)
 {
     struct world *w = *state;
     w->of[1].sync_us = w->of[2].sync_us = 500000;
@@ -189,7 +191,7 @@ static void a_harm_of_all_or_most_demotes_nobody(void **state)
     assert_string_equal(after(w, 60000), ",,");
 }
 
-static void a_full_disk_is_not_quicker_than_any_other(void **state)
+KIT_TEST(a_full_disk_is_not_quicker_than_any_other)
 {
     struct world *w = *state;
     w->of[1].sync_us = w->of[2].sync_us = w->of[3].sync_us = 30000;
@@ -199,7 +201,7 @@ static void a_full_disk_is_not_quicker_than_any_other(void **state)
     assert_string_equal(after(w, 20000), "stuck,,slow");
 }
 
-static void old_measurements_of_peers_only_raise_a_suspicion(void **state)
+KIT_TEST(old_measurements_of_peers_only_raise_a_suspicion)
 {
     struct world *w = *state;
     w->of[1].sync_us = 50000;
@@ -211,7 +213,7 @@ static void old_measurements_of_peers_only_raise_a_suspicion(void **state)
     assert_string_equal(after(w, STEP_MS), "slow,,");
 }
 
-static void single_measurements_neither_hide_slowness_nor_prolong_it(void **state)
+KIT_TEST(single_measurements_neither_hide_slowness_nor_prolong_it)
 {
     struct world *w = *state;
     for (int i = 0; i < 24; i++) {
@@ -226,7 +228,7 @@ static void single_measurements_neither_hide_slowness_nor_prolong_it(void **stat
     assert_string_equal(after(w, 0), ",,");
 }
 
-static void the_judging_of_slowness_can_be_off(void **state)
+KIT_TEST(the_judging_of_slowness_can_be_off)
 {
     struct world *w = *state;
     w->d.judges_slowness = false;
@@ -236,7 +238,7 @@ static void the_judging_of_slowness_can_be_off(void **state)
     assert_false(w->of[1].advice.measure);
 }
 
-static void one_of_two_folders_is_demoted_alone_until_the_metadata_stands_still(void **state)
+KIT_TEST(one_of_two_folders_is_demoted_alone_until_the_metadata_stands_still)
 {
     struct world *w = *state;
     w->of[1] = (struct harm){.two_folders = true, .hung_ms = w->now_ms};
@@ -249,7 +251,7 @@ static void one_of_two_folders_is_demoted_alone_until_the_metadata_stands_still(
     assert_int_equal(demotion_of(kit_image(&w->k), kit_uuid('T', 1), 1, 1), DEMOTION_STUCK);
 }
 
-static void a_broker_that_applies_no_metadata_is_fenced(void **state)
+KIT_TEST(a_broker_that_applies_no_metadata_is_fenced)
 {
     struct world *w = *state;
     w->of[3].stale = true;
@@ -257,7 +259,7 @@ static void a_broker_that_applies_no_metadata_is_fenced(void **state)
     assert_true(broker(w, 3)->fenced);
 }
 
-static void a_demoted_broker_has_no_lease_until_it_knows_it(void **state)
+KIT_TEST(a_demoted_broker_has_no_lease_until_it_knows_it)
 {
     struct world *w = *state;
     w->of[3].full = w->of[3].stale = true;
@@ -268,7 +270,7 @@ static void a_demoted_broker_has_no_lease_until_it_knows_it(void **state)
     assert_false(w->of[3].advice.no_lease);
 }
 
-static void one_end_of_a_cut_link_gives_way(void **state)
+KIT_TEST(one_end_of_a_cut_link_gives_way)
 {
     struct world *w = *state;
     w->of[1].cut_ms[2] = w->now_ms;
@@ -280,7 +282,7 @@ static void one_end_of_a_cut_link_gives_way(void **state)
     assert_string_equal(after(w, 60000), "stuck,,");
 }
 
-static void a_link_that_is_cut_both_ways_costs_one_broker(void **state)
+KIT_TEST(a_link_that_is_cut_both_ways_costs_one_broker)
 {
     struct world *w = *state;
     w->of[1].cut_ms[2] = w->of[2].cut_ms[1] = w->now_ms;
@@ -288,36 +290,11 @@ static void a_link_that_is_cut_both_ways_costs_one_broker(void **state)
     assert_string_equal(after(w, 60000), ",stuck,");
 }
 
-static void lost_packets_demote_the_broker_that_all_bad_links_share(void **state)
+KIT_TEST(lost_packets_demote_the_broker_that_all_bad_links_share)
 {
     struct world *w = *state;
     w->of[1].losses[2] = w->of[2].losses[1] = 6;
     assert_string_equal(after(w, 10000), ",,");
     w->of[3].losses[2] = 6;
     assert_string_equal(after(w, 3000), ",slow,");
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_broker_waits_longer_each_time_also_with_a_new_controller),
-        TEST(a_recovered_broker_that_fails_again_is_demoted_as_before),
-        TEST(only_a_leader_that_cannot_hand_over_is_failed_over),
-        TEST(a_disk_that_is_slow_only_while_replicas_are_copied_demotes_nobody),
-        TEST(a_hung_folder_counts_but_not_one_large_sync),
-        TEST(a_harm_of_all_or_most_demotes_nobody),
-        TEST(a_full_disk_is_not_quicker_than_any_other),
-        TEST(old_measurements_of_peers_only_raise_a_suspicion),
-        TEST(single_measurements_neither_hide_slowness_nor_prolong_it),
-        TEST(the_judging_of_slowness_can_be_off),
-        TEST(one_of_two_folders_is_demoted_alone_until_the_metadata_stands_still),
-        TEST(a_broker_that_applies_no_metadata_is_fenced),
-        TEST(a_demoted_broker_has_no_lease_until_it_knows_it),
-        TEST(one_end_of_a_cut_link_gives_way),
-        TEST(a_link_that_is_cut_both_ways_costs_one_broker),
-        TEST(lost_packets_demote_the_broker_that_all_bad_links_share),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -31,9 +31,8 @@ static void assert_reported(struct kit *k, const char *wanted)
     buffer_deinit(&text);
 }
 
-static void balancing_goes_on_without_a_broker_that_stays_away(void **unused)
+TEST(balancing_goes_on_without_a_broker_that_stays_away)
 {
-    (void)unused;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 3);
@@ -59,9 +58,8 @@ static void balancing_goes_on_without_a_broker_that_stays_away(void **unused)
 }
 
 /* Replicas that move to this broker receive no data, for example because its log folder failed. */
-static void a_broker_where_nothing_arrives_does_not_keep_others_from_their_share(void **unused)
+TEST(a_broker_where_nothing_arrives_does_not_keep_others_from_their_share)
 {
-    (void)unused;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 3);
@@ -85,9 +83,8 @@ static void a_broker_where_nothing_arrives_does_not_keep_others_from_their_share
     kit_deinit(&k);
 }
 
-static void draining_finds_another_way_round_a_broker_where_nothing_arrives(void **unused)
+TEST(draining_finds_another_way_round_a_broker_where_nothing_arrives)
 {
-    (void)unused;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 4);
@@ -121,9 +118,8 @@ static void begin_move(struct kit *k, const char *topic, int32_t to)
     assert_int_equal(KIT_RUN(k, alter_reassignment, &move), ERR_NONE);
 }
 
-static void what_is_written_faster_than_copied_is_stuck_until_it_comes_nearer(void **unused)
+TEST(what_is_written_faster_than_copied_is_stuck_until_it_comes_nearer)
 {
-    (void)unused;
     struct kit k;
     struct laggards l = {0};
     struct balance_sizes sizes = {0};
@@ -150,9 +146,8 @@ static void what_is_written_faster_than_copied_is_stuck_until_it_comes_nearer(vo
     kit_deinit(&k);
 }
 
-static void a_partition_that_never_catches_up_does_not_keep_others_from_moving(void **unused)
+TEST(a_partition_that_never_catches_up_does_not_keep_others_from_moving)
 {
-    (void)unused;
     struct kit k;
     struct balance_sizes sizes = {0};
     kit_init(&k);
@@ -176,9 +171,8 @@ static void a_partition_that_never_catches_up_does_not_keep_others_from_moving(v
     kit_deinit(&k);
 }
 
-static void what_copies_is_not_stuck_however_long_it_takes(void **unused)
+TEST(what_copies_is_not_stuck_however_long_it_takes)
 {
-    (void)unused;
     struct kit k;
     struct laggards l = {0};
     struct balance_sizes sizes = {0};
@@ -204,17 +198,4 @@ static void what_copies_is_not_stuck_however_long_it_takes(void **unused)
     laggards_deinit(&l);
     vec_deinit(&sizes.list);
     kit_deinit(&k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(balancing_goes_on_without_a_broker_that_stays_away),
-        cmocka_unit_test(a_broker_where_nothing_arrives_does_not_keep_others_from_their_share),
-        cmocka_unit_test(draining_finds_another_way_round_a_broker_where_nothing_arrives),
-        cmocka_unit_test(what_is_written_faster_than_copied_is_stuck_until_it_comes_nearer),
-        cmocka_unit_test(a_partition_that_never_catches_up_does_not_keep_others_from_moving),
-        cmocka_unit_test(what_copies_is_not_stuck_however_long_it_takes),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

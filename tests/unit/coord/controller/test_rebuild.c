@@ -82,7 +82,9 @@ static struct world *one_down(const char *racks, int64_t rebuild_after_ms)
     return w;
 }
 
-static void lost_broker_is_emptied_after_the_time_and_filled_on_return(void **state)
+#define KIT_TEST(name) TEST_WITH(name, NULL, world_free)
+
+KIT_TEST(lost_broker_is_emptied_after_the_time_and_filled_on_return)
 {
     struct world *w = *state = one_down("----", LOST_MS);
     assert_int_equal(pass(w, LOST_MS), 0);
@@ -94,7 +96,7 @@ static void lost_broker_is_emptied_after_the_time_and_filled_on_return(void **st
     assert_in_range(held(w, 1), 17, 19);
 }
 
-static void new_moves_of_partitions_that_were_stuck_count_and_stay(void **state)
+KIT_TEST(new_moves_of_partitions_that_were_stuck_count_and_stay)
 {
     struct world *w = *state = one_down("------------", LOST_MS);
     pass(w, LOST_MS);
@@ -102,7 +104,7 @@ static void new_moves_of_partitions_that_were_stuck_count_and_stay(void **state)
     assert_int_equal(tick(w), 0);
 }
 
-static void return_and_new_controller_each_begin_the_wait_again(void **state)
+KIT_TEST(return_and_new_controller_each_begin_the_wait_again)
 {
     struct world *w = *state = one_down("----", LOST_MS);
     pass(w, LOST_MS / 2);
@@ -115,20 +117,20 @@ static void return_and_new_controller_each_begin_the_wait_again(void **state)
     assert_true(tick(w) > 0);
 }
 
-static void broker_that_loads_its_logs_is_not_lost(void **state)
+KIT_TEST(broker_that_loads_its_logs_is_not_lost)
 {
     struct world *w = *state = one_down("----", LOST_MS);
     assert_int_equal(kit_register(&w->k, 1, 2, -1, NULL), ERR_NONE);
     assert_int_equal(pass(w, 2 * LOST_MS), 0);
 }
 
-static void rebuilding_can_be_switched_off(void **state)
+KIT_TEST(rebuilding_can_be_switched_off)
 {
     struct world *w = *state = one_down("----", 0);
     assert_int_equal(pass(w, 2 * LOST_MS), 0);
 }
 
-static void one_of_many_that_are_down_is_not_rebuilt(void **state)
+KIT_TEST(one_of_many_that_are_down_is_not_rebuilt)
 {
     struct world *w = *state = one_down("abcabc", LOST_MS);
     assert_int_equal(KIT_FENCE(&w->k, 4), ERR_NONE);
@@ -138,7 +140,7 @@ static void one_of_many_that_are_down_is_not_rebuilt(void **state)
     assert_int_equal(held(w, 4), 24); /* the rest of its rack */
 }
 
-static void only_what_fits_is_rebuilt(void **state)
+KIT_TEST(only_what_fits_is_rebuilt)
 {
     struct world *w = *state = world_new("----", 5000);
     static const char *const NAMES[] = {"a", "b", "c"};
@@ -154,7 +156,7 @@ static void only_what_fits_is_rebuilt(void **state)
     assert_int_equal(held(w, 4), 2);
 }
 
-static void demoted_broker_gets_no_replicas(void **state)
+KIT_TEST(demoted_broker_gets_no_replicas)
 {
     struct world *w = *state = one_down("-----", 5000);
     struct demote_broker c = {kit_broker(5), {DEMOTION_UNREACHED, 1, SLICE("cut"), SLICE_NULL, 0}};
@@ -165,7 +167,7 @@ static void demoted_broker_gets_no_replicas(void **state)
     assert_int_equal(held(w, 5), before);
 }
 
-static void partition_without_a_leader_stays(void **state)
+KIT_TEST(partition_without_a_leader_stays)
 {
     struct world *w = *state = world_new("----", 5000);
     assert_int_equal(kit_topic_on(&w->k, "a", "1", (int32_t[]){1}, 1), ERR_NONE);
@@ -173,7 +175,7 @@ static void partition_without_a_leader_stays(void **state)
     assert_int_equal(pass(w, 100000), 0);
 }
 
-static void copies_come_before_racks_and_racks_before_shares(void **state)
+KIT_TEST(copies_come_before_racks_and_racks_before_shares)
 {
     struct world *w = *state = one_down("abbcc", 5000);
     pass(w, 20000);
@@ -185,7 +187,7 @@ static void copies_come_before_racks_and_racks_before_shares(void **state)
     assert_int_equal(pass(w, LOST_MS), 0);
 }
 
-static void topic_that_was_created_without_a_rack_gets_it_later(void **state)
+KIT_TEST(topic_that_was_created_without_a_rack_gets_it_later)
 {
     struct world *w = *state = one_down("abbcc", LOST_MS);
     tick(w);
@@ -196,7 +198,7 @@ static void topic_that_was_created_without_a_rack_gets_it_later(void **state)
     assert_int_equal(held(w, 1), 30);
 }
 
-static void replicas_that_an_operator_put_into_one_rack_stay(void **state)
+KIT_TEST(replicas_that_an_operator_put_into_one_rack_stay)
 {
     struct world *w = *state = world_new("aabb", LOST_MS);
     tick(w);
@@ -205,7 +207,7 @@ static void replicas_that_an_operator_put_into_one_rack_stay(void **state)
     assert_int_equal(pass(w, LOST_MS), 0);
 }
 
-static void racks_from_before_an_upgrade_are_repaired_once_when_it_ends(void **state)
+KIT_TEST(racks_from_before_an_upgrade_are_repaired_once_when_it_ends)
 {
     struct world *w = *state = world_at_level(4, "aabb", LOST_MS);
     assert_int_equal(kit_topic_on(&w->k, "a", "1", (int32_t[]){1, 2}, 2), ERR_NONE);
@@ -218,26 +220,4 @@ static void racks_from_before_an_upgrade_are_repaired_once_when_it_ends(void **s
     assert_false(balance_lacks_racks(kit_image(&w->k)));
     assert_int_equal(kit_topic_on(&w->k, "b", "1", (int32_t[]){1, 2}, 2), ERR_NONE);
     assert_int_equal(pass(w, 20000), 0);
-}
-
-#define TEST(name) cmocka_unit_test_teardown(name, world_free)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(lost_broker_is_emptied_after_the_time_and_filled_on_return),
-        TEST(new_moves_of_partitions_that_were_stuck_count_and_stay),
-        TEST(return_and_new_controller_each_begin_the_wait_again),
-        TEST(broker_that_loads_its_logs_is_not_lost),
-        TEST(rebuilding_can_be_switched_off),
-        TEST(one_of_many_that_are_down_is_not_rebuilt),
-        TEST(only_what_fits_is_rebuilt),
-        TEST(demoted_broker_gets_no_replicas),
-        TEST(partition_without_a_leader_stays),
-        TEST(copies_come_before_racks_and_racks_before_shares),
-        TEST(topic_that_was_created_without_a_rack_gets_it_later),
-        TEST(replicas_that_an_operator_put_into_one_rack_stay),
-        TEST(racks_from_before_an_upgrade_are_repaired_once_when_it_ends),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

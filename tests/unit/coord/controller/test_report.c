@@ -16,10 +16,9 @@ static bool report(struct kit *k, const char *wanted)
     return well;
 }
 
-static void a_voter_that_never_came_is_down_and_one_that_only_votes_is_not(void **state)
+TEST(a_voter_that_never_came_is_down_and_one_that_only_votes_is_not)
 {
     struct kit k;
-    (void)state;
     kit_init(&k);
     kit_level(&k, LEVEL_NOW);
     kit_brokers(&k, 1);
@@ -31,12 +30,4 @@ static void a_voter_that_never_came_is_down_and_one_that_only_votes_is_not(void 
     assert_int_equal(KIT_UNFENCE(&k, 2), ERR_NONE);
     assert_true(report(&k, "voters 1 2\n"));
     kit_deinit(&k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_voter_that_never_came_is_down_and_one_that_only_votes_is_not),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -32,10 +32,9 @@ static bool may_stop(struct kit *k, int voters, int32_t node_id, const char *wan
     return may;
 }
 
-static void a_replica_that_is_needed_holds_its_broker(void **state)
+TEST(a_replica_that_is_needed_holds_its_broker)
 {
     struct kit k;
-    (void)state;
     begin(&k);
     assert_int_equal(kit_topic_on(&k, "t", "2", IDS(1, 2, 3), 3), ERR_NONE);
     assert_true(may_stop(&k, 3, 1, "node 1    may stop now\n"));
@@ -47,10 +46,9 @@ static void a_replica_that_is_needed_holds_its_broker(void **state)
     kit_deinit(&k);
 }
 
-static void what_no_waiting_changes_is_said_and_allowed(void **state)
+TEST(what_no_waiting_changes_is_said_and_allowed)
 {
     struct kit k;
-    (void)state;
     begin(&k);
     assert_int_equal(kit_topic_on(&k, "single", "1", IDS(1), 1), ERR_NONE);
     assert_true(may_stop(&k, 3, 1, "single-0: it has no other replica\n"));
@@ -61,10 +59,9 @@ static void what_no_waiting_changes_is_said_and_allowed(void **state)
     kit_deinit(&k);
 }
 
-static void the_quorum_keeps_its_majority(void **state)
+TEST(the_quorum_keeps_its_majority)
 {
     struct kit k;
-    (void)state;
     begin(&k);
     assert_int_equal(KIT_FENCE(&k, 3), ERR_NONE);
     assert_false(may_stop(&k, 3, 2, "quorum: 1 other voter is up, 2 needed\n"));
@@ -76,10 +73,9 @@ static void the_quorum_keeps_its_majority(void **state)
     kit_deinit(&k);
 }
 
-static void a_node_with_a_new_disk_gets_its_vote_back_first(void **state)
+TEST(a_node_with_a_new_disk_gets_its_vote_back_first)
 {
     struct kit k;
-    (void)state;
     begin(&k);
     struct command_config_op op = {
         .name = VOTERS_COUNT, .operation = CONFIG_SET, .value = SLICE("3")};
@@ -94,10 +90,9 @@ static void a_node_with_a_new_disk_gets_its_vote_back_first(void **state)
     kit_deinit(&k);
 }
 
-static void the_others_must_reach_each_other(void **state)
+TEST(the_others_must_reach_each_other)
 {
     struct kit k;
-    (void)state;
     begin(&k);
     vec_push(&reach.cuts, ((struct reach_cut){2, 3, true, "refused"}));
     assert_false(may_stop(&k, 3, 1, "2 does not reach the CONTROLLER port of node 3: refused\n"));
@@ -109,10 +104,9 @@ static void the_others_must_reach_each_other(void **state)
     kit_deinit(&k);
 }
 
-static void a_node_that_only_votes_counts_if_it_answers(void **state)
+TEST(a_node_that_only_votes_counts_if_it_answers)
 {
     struct kit k;
-    (void)state;
     reach_deinit(&reach);
     kit_init(&k);
     kit_level(&k, LEVEL_NOW);
@@ -125,9 +119,8 @@ static void a_node_that_only_votes_counts_if_it_answers(void **state)
     kit_deinit(&k);
 }
 
-static void a_sick_peer_does_not_keep_a_node_from_being_ready(void **state)
+TEST(a_sick_peer_does_not_keep_a_node_from_being_ready)
 {
-    (void)state;
     reach_deinit(&reach);
     vec_push(&reach.cuts, ((struct reach_cut){1, 3, false, ""}));
     assert_non_null(reach_own_cut(&reach, 1));
@@ -137,10 +130,9 @@ static void a_sick_peer_does_not_keep_a_node_from_being_ready(void **state)
     assert_non_null(reach_own_cut(&reach, 3));
 }
 
-static void a_stuck_broker_is_not_counted_on(void **state)
+TEST(a_stuck_broker_is_not_counted_on)
 {
     struct kit k;
-    (void)state;
     begin(&k);
     assert_int_equal(kit_topic_on(&k, "t", "2", IDS(1, 3), 2), ERR_NONE);
     struct demote_broker c = {kit_broker(3), {DEMOTION_STUCK, 1, SLICE("full"), SLICE_NULL, 0}};
@@ -151,10 +143,9 @@ static void a_stuck_broker_is_not_counted_on(void **state)
     kit_deinit(&k);
 }
 
-static void a_slow_replica_counts_once_it_has_caught_up(void **state)
+TEST(a_slow_replica_counts_once_it_has_caught_up)
 {
     struct kit k;
-    (void)state;
     begin(&k);
     assert_int_equal(kit_topic_on(&k, "t", "2", IDS(1, 2, 3), 3), ERR_NONE);
     struct demote_broker c = {kit_broker(3), {DEMOTION_SLOW, 1, SLICE("slow"), SLICE_NULL, 0}};
@@ -169,20 +160,4 @@ static void a_slow_replica_counts_once_it_has_caught_up(void **state)
     assert_int_equal(kit_isr(&k, "t", IDS(1), 1), ERR_NONE);
     assert_false(may_stop(&k, 3, 1, "t-0: 0 other replicas are in sync"));
     kit_deinit(&k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_slow_replica_counts_once_it_has_caught_up),
-        cmocka_unit_test(a_stuck_broker_is_not_counted_on),
-        cmocka_unit_test(the_others_must_reach_each_other),
-        cmocka_unit_test(a_node_that_only_votes_counts_if_it_answers),
-        cmocka_unit_test(a_sick_peer_does_not_keep_a_node_from_being_ready),
-        cmocka_unit_test(a_replica_that_is_needed_holds_its_broker),
-        cmocka_unit_test(what_no_waiting_changes_is_said_and_allowed),
-        cmocka_unit_test(the_quorum_keeps_its_majority),
-        cmocka_unit_test(a_node_with_a_new_disk_gets_its_vote_back_first),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,6 @@
 /* A state machine with its database, and commands that fill both. */
 #pragma once
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
 #include <errno.h>
 #include <raft.h>
 #include <sqlite3.h>
@@ -17,6 +12,7 @@
 #include "coord/image/level.h"
 #include "proto/base/rng.h"
 #include "proto/wire.h"
+#include "tests/unit/unit.h"
 
 struct node {
     char dir[64];

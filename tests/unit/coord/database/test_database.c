@@ -1,9 +1,8 @@
 /* The metadata database: a snapshot restores the same state machine that was applied to it. */
 #include "database_fixture.h"
 
-static void a_large_snapshot_comes_in_pieces(void **unused)
+TEST(a_large_snapshot_comes_in_pieces)
 {
-    (void)unused;
     struct node n, other;
     node_open(&n);
     node_open(&other);
@@ -21,9 +20,8 @@ static void a_large_snapshot_comes_in_pieces(void **unused)
     node_close(&other);
 }
 
-static void what_was_deleted_takes_no_room_in_a_snapshot(void **unused)
+TEST(what_was_deleted_takes_no_room_in_a_snapshot)
 {
-    (void)unused;
     struct node n, other;
     struct buffer b = {0};
     node_open(&n);
@@ -45,9 +43,8 @@ static void what_was_deleted_takes_no_room_in_a_snapshot(void **unused)
     node_close(&other);
 }
 
-static void comes_back_from_a_snapshot_of_the_pinned_moment(void **unused)
+TEST(comes_back_from_a_snapshot_of_the_pinned_moment)
 {
-    (void)unused;
     struct node n, other;
     node_open(&n);
     node_open(&other);
@@ -96,9 +93,8 @@ static void comes_back_from_a_snapshot_of_the_pinned_moment(void **unused)
 
 /* The snapshot looks like one from another version: columns are missing, and it has an unknown
  * column and an unknown table. */
-static void takes_over_a_snapshot_of_another_version(void **unused)
+TEST(takes_over_a_snapshot_of_another_version)
 {
-    (void)unused;
     struct node n, other;
     node_open(&n);
     node_open(&other);
@@ -125,9 +121,8 @@ static void takes_over_a_snapshot_of_another_version(void **unused)
     node_close(&other);
 }
 
-static void refuses_bytes_that_are_no_snapshot(void **unused)
+TEST(refuses_bytes_that_are_no_snapshot)
 {
-    (void)unused;
     struct node n;
     node_open(&n);
     uint8_t noise[64] = "MRS1";
@@ -161,9 +156,8 @@ static void remove_many(struct node *n, int count)
     vec_deinit(&changes.list);
 }
 
-static void the_newest_removals_are_remembered(void **state)
+TEST(the_newest_removals_are_remembered)
 {
-    (void)state;
     struct node n;
     struct buffer b = {0};
     node_open(&n);
@@ -183,9 +177,8 @@ static void the_newest_removals_are_remembered(void **state)
 }
 
 /* The metadata may be older than the folders then, and a replica may have moved back since. */
-static void a_restore_forgets_moves_but_not_deleted_topics(void **state)
+TEST(a_restore_forgets_moves_but_not_deleted_topics)
 {
-    (void)state;
     struct node n;
     struct buffer b = {0};
     node_open(&n);
@@ -200,9 +193,8 @@ static void a_restore_forgets_moves_but_not_deleted_topics(void **state)
     node_close(&n);
 }
 
-static void reports_of_logs_are_loaded_again(void **state)
+TEST(reports_of_logs_are_loaded_again)
 {
-    (void)state;
     struct node n;
     struct buffer b = {0};
     node_open(&n);
@@ -229,19 +221,4 @@ static void reports_of_logs_are_loaded_again(void **state)
     image_unref(img);
     metadata_free(m);
     node_close(&n);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_large_snapshot_comes_in_pieces),
-        cmocka_unit_test(what_was_deleted_takes_no_room_in_a_snapshot),
-        cmocka_unit_test(comes_back_from_a_snapshot_of_the_pinned_moment),
-        cmocka_unit_test(takes_over_a_snapshot_of_another_version),
-        cmocka_unit_test(refuses_bytes_that_are_no_snapshot),
-        cmocka_unit_test(the_newest_removals_are_remembered),
-        cmocka_unit_test(a_restore_forgets_moves_but_not_deleted_topics),
-        cmocka_unit_test(reports_of_logs_are_loaded_again),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

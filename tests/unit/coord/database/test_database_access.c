@@ -76,9 +76,8 @@ static void move(struct node *from, struct node *to)
     to->k.m = database_load(to->database);
 }
 
-static void credentials_and_acls_come_back_from_a_snapshot(void **state)
+TEST(credentials_and_acls_come_back_from_a_snapshot)
 {
-    (void)state;
     struct node n, other;
     struct scram_credential c;
     int users, acls;
@@ -101,9 +100,8 @@ static void credentials_and_acls_come_back_from_a_snapshot(void **state)
     node_close(&other);
 }
 
-static void tokens_come_back_from_a_snapshot_unless_ended_or_long_expired(void **state)
+TEST(tokens_come_back_from_a_snapshot_unless_ended_or_long_expired)
 {
-    (void)state;
     const int64_t later_ms = EXPIRED_TOKEN_KEPT_MS + 2000;
     struct create_token tokens[] = {kit_token("old", "a", 0), kit_token("expired", "a", 1000),
                                     kit_token("ended", "a", later_ms),
@@ -128,9 +126,8 @@ static void tokens_come_back_from_a_snapshot_unless_ended_or_long_expired(void *
     node_close(&other);
 }
 
-static void a_snapshot_without_these_tables_has_no_users(void **state)
+TEST(a_snapshot_without_these_tables_has_no_users)
 {
-    (void)state;
     struct node n, other;
     sqlite3 *db;
     int count;
@@ -153,9 +150,8 @@ static void a_snapshot_without_these_tables_has_no_users(void **state)
 
 /* Others must not have access even for a moment: a process that opened a file then could go on
  * reading it. */
-static void only_the_owner_can_read_the_database(void **state)
+TEST(only_the_owner_can_read_the_database)
 {
-    (void)state;
     static const char *const ENDS[] = {"", "-wal", "-shm"};
     struct node n;
     char path[160];
@@ -168,15 +164,4 @@ static void only_the_owner_can_read_the_database(void **state)
         assert_int_equal(s.st_mode & 0777, 0600);
     }
     node_close(&n);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(credentials_and_acls_come_back_from_a_snapshot),
-        cmocka_unit_test(tokens_come_back_from_a_snapshot_unless_ended_or_long_expired),
-        cmocka_unit_test(a_snapshot_without_these_tables_has_no_users),
-        cmocka_unit_test(only_the_owner_can_read_the_database),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -69,23 +69,20 @@ static void commit_while_full(int err)
     node_close(&n);
 }
 
-static void an_entry_waits_for_room_on_a_full_disk(void **unused)
+TEST(an_entry_waits_for_room_on_a_full_disk)
 {
-    (void)unused;
     commit_while_full(ENOSPC);
 }
 
-static void a_full_quota_is_a_full_disk(void **unused)
+TEST(a_full_quota_is_a_full_disk)
 {
-    (void)unused;
     commit_while_full(EDQUOT);
 }
 
 /* From 4062 pages in the WAL on, the WAL index needs another region. SQLite allocates the region by
  * writing its last byte. */
-static void the_index_of_the_wal_grows_on_a_full_disk(void **unused)
+TEST(the_index_of_the_wal_grows_on_a_full_disk)
 {
-    (void)unused;
     struct node n;
     node_open(&n);
     fill(&n);
@@ -98,9 +95,8 @@ static void the_index_of_the_wal_grows_on_a_full_disk(void **unused)
     node_close(&n);
 }
 
-static void a_snapshot_is_restored_once_there_is_room(void **unused)
+TEST(a_snapshot_is_restored_once_there_is_room)
 {
-    (void)unused;
     struct node n, other;
     node_open(&n);
     node_open(&other);
@@ -114,9 +110,8 @@ static void a_snapshot_is_restored_once_there_is_room(void **unused)
     node_close(&other);
 }
 
-static void a_page_that_could_not_be_read_is_in_no_snapshot(void **unused)
+TEST(a_page_that_could_not_be_read_is_in_no_snapshot)
 {
-    (void)unused;
     struct node n, other;
     node_open(&n);
     node_open(&other);
@@ -136,16 +131,4 @@ static void a_page_that_could_not_be_read_is_in_no_snapshot(void **unused)
     }
     node_close(&n);
     node_close(&other);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_entry_waits_for_room_on_a_full_disk),
-        cmocka_unit_test(a_full_quota_is_a_full_disk),
-        cmocka_unit_test(the_index_of_the_wal_grows_on_a_full_disk),
-        cmocka_unit_test(a_snapshot_is_restored_once_there_is_room),
-        cmocka_unit_test(a_page_that_could_not_be_read_is_in_no_snapshot),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

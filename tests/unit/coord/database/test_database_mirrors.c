@@ -56,7 +56,9 @@ static int set_up(void **state)
     return 0;
 }
 
-static void the_epoch_stays_above_the_sources(void **state)
+#define KIT_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+KIT_TEST(the_epoch_stays_above_the_sources)
 {
     struct node *n = *state;
     int32_t first = epoch(n);
@@ -71,7 +73,7 @@ static void the_epoch_stays_above_the_sources(void **state)
     assert_true(topic(n, A)->partitions[1].leader_epoch > 7);
 }
 
-static void lost_ranges_join_and_a_cut_below_them_forgets_them(void **state)
+KIT_TEST(lost_ranges_join_and_a_cut_below_them_forgets_them)
 {
     struct node *n = *state;
     assert_int_equal(note(n, MIRROR_NOTE_LOST, -1, 0, 5, 10), ERR_NONE);
@@ -83,7 +85,7 @@ static void lost_ranges_join_and_a_cut_below_them_forgets_them(void **state)
     assert_int_equal(topic_mirror_partition(topic(n, A), 0).lost_end_offset, 0);
 }
 
-static void a_promotion_takes_all_topics_or_none(void **state)
+KIT_TEST(a_promotion_takes_all_topics_or_none)
 {
     struct node *n = *state;
     struct command_mirror_end end = {.offset = 10, .epoch = 7};
@@ -101,7 +103,7 @@ static void a_promotion_takes_all_topics_or_none(void **state)
     assert_int_equal(note(n, MIRROR_NOTE_CUT, -1, 0, 3, 0), ERR_INVALID_REQUEST);
 }
 
-static void a_topic_follows_again_only_if_no_epoch_was_used_twice(void **state)
+KIT_TEST(a_topic_follows_again_only_if_no_epoch_was_used_twice)
 {
     struct node *n = *state;
     struct command_mirror_end end = {.offset = 10, .epoch = 7, .commits = SLICE("12345678")};
@@ -115,7 +117,7 @@ static void a_topic_follows_again_only_if_no_epoch_was_used_twice(void **state)
     assert_true(epoch(n) > end.own_epoch && topic_mirror_partition(topic(n, A), 0).cuts);
 }
 
-static void a_mirror_with_topics_is_deleted_only_by_stopping_them(void **state)
+KIT_TEST(a_mirror_with_topics_is_deleted_only_by_stopping_them)
 {
     struct node *n = *state;
     assert_int_equal(create(n, "old", "other"), ERR_DUPLICATE_RESOURCE);
@@ -135,7 +137,7 @@ static struct command_txn_value init(struct node *n, const char *id)
     return command_value_txn(kit_value(&n->k));
 }
 
-static void an_imported_id_gets_a_producer_id_of_this_cluster_and_keeps_it(void **state)
+KIT_TEST(an_imported_id_gets_a_producer_id_of_this_cluster_and_keeps_it)
 {
     struct node *n = *state;
     struct command_imported_txn in = {{SLICE("t"), 7, 3}, 1000};
@@ -161,29 +163,12 @@ static int64_t range_with(const char *own_id, const char *source_id)
     return range;
 }
 
-static void two_sites_whose_ids_give_one_range_get_different_ones(void **state)
+TEST(two_sites_whose_ids_give_one_range_get_different_ones)
 {
     char other[16] = "0";
-    (void)state;
     for (int i = 1; hash_bytes(slice_from_text(other)) % PRODUCER_RANGES !=
                     hash_bytes(SLICE("c")) % PRODUCER_RANGES;
          i++)
         snprintf(other, sizeof(other), "%d", i);
     assert_int_not_equal(range_with("c", other), range_with(other, "c"));
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(the_epoch_stays_above_the_sources),
-        TEST(lost_ranges_join_and_a_cut_below_them_forgets_them),
-        TEST(a_promotion_takes_all_topics_or_none),
-        TEST(a_topic_follows_again_only_if_no_epoch_was_used_twice),
-        TEST(a_mirror_with_topics_is_deleted_only_by_stopping_them),
-        TEST(an_imported_id_gets_a_producer_id_of_this_cluster_and_keeps_it),
-        cmocka_unit_test(two_sites_whose_ids_give_one_range_get_different_ones),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

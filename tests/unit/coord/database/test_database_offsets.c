@@ -1,9 +1,8 @@
 /* Groups and their offsets in the metadata database, also those of transactions. */
 #include "database_fixture.h"
 
-static void a_deleted_topic_takes_its_offsets_along(void **unused)
+TEST(a_deleted_topic_takes_its_offsets_along)
 {
-    (void)unused;
     struct node n;
     struct arena arena;
     struct committed_offset one;
@@ -24,9 +23,8 @@ static void a_deleted_topic_takes_its_offsets_along(void **unused)
     node_close(&n);
 }
 
-static void reads_what_was_committed(void **unused)
+TEST(reads_what_was_committed)
 {
-    (void)unused;
     struct node n;
     node_open(&n);
     fill(&n);
@@ -57,9 +55,8 @@ static void reads_what_was_committed(void **unused)
     node_close(&n);
 }
 
-static void the_last_commit_of_a_partition_counts_in_any_order_of_rows(void **unused)
+TEST(the_last_commit_of_a_partition_counts_in_any_order_of_rows)
 {
-    (void)unused;
     enum { PARTITIONS = 40, ROWS = 12 };
     const struct slice notes[] = {SLICE(""), SLICE_NULL, SLICE("note")};
     struct command_offset last[PARTITIONS] = {0}, rows[ROWS];
@@ -113,9 +110,8 @@ static void group_found(void *arg, struct slice id, struct slice blob)
                   SLICE_ARG(slice_is_null(blob) ? SLICE("none") : blob));
 }
 
-static void groups_are_listed_once_whether_they_have_a_state_or_offsets(void **state)
+TEST(groups_are_listed_once_whether_they_have_a_state_or_offsets)
 {
-    (void)state;
     struct node n;
     struct buffer found = {0};
     struct arena arena;
@@ -193,9 +189,8 @@ static int64_t offset_of(struct node *n, struct slice group, int *pending)
     return one.offset;
 }
 
-static void offsets_of_a_transaction_come_with_its_commit_only(void **unused)
+TEST(offsets_of_a_transaction_come_with_its_commit_only)
 {
-    (void)unused;
     struct node n, other;
     struct stored_txn *txns;
     struct arena arena;
@@ -228,9 +223,8 @@ static void offsets_of_a_transaction_come_with_its_commit_only(void **unused)
 
 /* The transaction that commits its offset first ends last. The newest commit counts. Below
  * LEVEL_NEWEST_OFFSETS, the transaction that ends last counts. */
-static void the_newest_commit_of_an_offset_counts(void **unused)
+TEST(the_newest_commit_of_an_offset_counts)
 {
-    (void)unused;
     for (int64_t level = LEVEL_FIRST; level <= LEVEL_NOW; level++) {
         bool newest = level >= LEVEL_NEWEST_OFFSETS;
         struct node n;
@@ -255,9 +249,8 @@ static void the_newest_commit_of_an_offset_counts(void **unused)
     }
 }
 
-static void the_log_says_which_open_offset_is_newer_and_no_clock(void **unused)
+TEST(the_log_says_which_open_offset_is_newer_and_no_clock)
 {
-    (void)unused;
     for (int run = 0; run < 4; run++) {
         bool in_order = run >= 2, first_ends_first = run % 2 == 0;
         struct node n;
@@ -274,9 +267,8 @@ static void the_log_says_which_open_offset_is_newer_and_no_clock(void **unused)
     }
 }
 
-static void deleted_offsets_do_not_come_back_with_a_transaction(void **unused)
+TEST(deleted_offsets_do_not_come_back_with_a_transaction)
 {
-    (void)unused;
     struct node n;
     int pending;
     node_open(&n);
@@ -303,9 +295,8 @@ static void deleted_offsets_do_not_come_back_with_a_transaction(void **unused)
 }
 
 /* Otherwise consumers of a new topic with the same name would begin at the transaction's offset. */
-static void a_deleted_topic_takes_offsets_of_open_transactions_along(void **unused)
+TEST(a_deleted_topic_takes_offsets_of_open_transactions_along)
 {
-    (void)unused;
     struct node n;
     struct buffer b = {0};
     int pending;
@@ -322,9 +313,8 @@ static void a_deleted_topic_takes_offsets_of_open_transactions_along(void **unus
 }
 
 /* The commit was sent before the topic was deleted, but is applied after the deletion. */
-static void a_commit_that_comes_behind_its_topics_end_is_dropped(void **unused)
+TEST(a_commit_that_comes_behind_its_topics_end_is_dropped)
 {
-    (void)unused;
     struct node n;
     struct buffer b = {0};
     int pending;
@@ -337,9 +327,8 @@ static void a_commit_that_comes_behind_its_topics_end_is_dropped(void **unused)
     node_close(&n);
 }
 
-static void topics_deleted_in_one_entry_lose_only_their_earlier_offsets(void **unused)
+TEST(topics_deleted_in_one_entry_lose_only_their_earlier_offsets)
 {
-    (void)unused;
     struct node n;
     struct changes changes = {0};
     node_open(&n);
@@ -364,22 +353,4 @@ static void topics_deleted_in_one_entry_lose_only_their_earlier_offsets(void **u
     image_unref(img);
     vec_deinit(&changes.list);
     node_close(&n);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_deleted_topic_takes_its_offsets_along),
-        cmocka_unit_test(topics_deleted_in_one_entry_lose_only_their_earlier_offsets),
-        cmocka_unit_test(the_last_commit_of_a_partition_counts_in_any_order_of_rows),
-        cmocka_unit_test(reads_what_was_committed),
-        cmocka_unit_test(offsets_of_a_transaction_come_with_its_commit_only),
-        cmocka_unit_test(the_newest_commit_of_an_offset_counts),
-        cmocka_unit_test(the_log_says_which_open_offset_is_newer_and_no_clock),
-        cmocka_unit_test(deleted_offsets_do_not_come_back_with_a_transaction),
-        cmocka_unit_test(a_deleted_topic_takes_offsets_of_open_transactions_along),
-        cmocka_unit_test(a_commit_that_comes_behind_its_topics_end_is_dropped),
-        cmocka_unit_test(groups_are_listed_once_whether_they_have_a_state_or_offsets),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

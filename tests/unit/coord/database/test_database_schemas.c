@@ -36,7 +36,9 @@ static int set_up(void **state)
     return put(n, plan(n, "s", 1, "a")) != 1;
 }
 
-static void a_decision_on_an_older_state_is_refused(void **state)
+#define KIT_TEST(name) TEST_WITH(name, set_up, tear_down)
+
+KIT_TEST(a_decision_on_an_older_state_is_refused)
 {
     struct node *n = *state;
     struct put_schema c = plan(n, "s", 2, "b");
@@ -53,7 +55,7 @@ static void a_decision_on_an_older_state_is_refused(void **state)
     assert_int_equal(put(n, c), -SCHEMAS_CHANGED);
 }
 
-static void a_reference_and_a_delete_exclude_each_other(void **state)
+KIT_TEST(a_reference_and_a_delete_exclude_each_other)
 {
     struct node *n = *state;
     struct put_schema c = plan(n, "t", 1, "b");
@@ -72,7 +74,7 @@ static void a_reference_and_a_delete_exclude_each_other(void **state)
     assert_int_equal(put(n, c), -SCHEMAS_CHANGED);
 }
 
-static void skipped_ids_are_left_out_in_every_context_and_ids_do_not_wrap(void **state)
+KIT_TEST(skipped_ids_are_left_out_in_every_context_and_ids_do_not_wrap)
 {
     struct node *n = *state;
     struct put_schema c = plan(n, ":.c:s", 1, "a");
@@ -92,7 +94,7 @@ static void mirror_add(struct node *n, struct slice name)
     assert_int_equal(RUN(n, create_mirror, name, &id, 1), ERR_NONE);
 }
 
-static void a_change_that_arrives_after_a_change_of_sides_is_refused(void **state)
+KIT_TEST(a_change_that_arrives_after_a_change_of_sides_is_refused)
 {
     struct node *n = *state;
     struct put_schema own = plan(n, "s", 2, "b"), copied = own;
@@ -112,7 +114,7 @@ static void a_change_that_arrives_after_a_change_of_sides_is_refused(void **stat
     assert_in_range(put(n, own), 7500001, 7940001);
 }
 
-static void references_follow_a_version_that_is_set_aside(void **state)
+KIT_TEST(references_follow_a_version_that_is_set_aside)
 {
     struct node *n = *state;
     struct put_schema c = plan(n, ":.c:t", 1, "b");
@@ -143,34 +145,16 @@ static int64_t floor_after_restore(bool has_schema, int32_t skipped_before)
     return floor;
 }
 
-static void two_restores_of_one_backup_go_on_with_different_ids(void **state)
+TEST(two_restores_of_one_backup_go_on_with_different_ids)
 {
-    (void)state;
     int64_t first = floor_after_restore(false, 0);
     sleep(1); /* SQLite reads the clock itself */
     assert_true(llabs(floor_after_restore(false, 0) - first) >= 1000);
 }
 
-static void restores_do_not_use_up_the_ids_of_a_cluster_without_schemas(void **state)
+TEST(restores_do_not_use_up_the_ids_of_a_cluster_without_schemas)
 {
-    (void)state;
     assert_true(floor_after_restore(false, 50000000) >= 51000000);
     assert_true(floor_after_restore(true, 500000000) >= 501000000);
     assert_true(floor_after_restore(false, 500000000) < 20000000);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_decision_on_an_older_state_is_refused),
-        TEST(a_reference_and_a_delete_exclude_each_other),
-        TEST(skipped_ids_are_left_out_in_every_context_and_ids_do_not_wrap),
-        TEST(a_change_that_arrives_after_a_change_of_sides_is_refused),
-        TEST(references_follow_a_version_that_is_set_aside),
-        cmocka_unit_test(two_restores_of_one_backup_go_on_with_different_ids),
-        cmocka_unit_test(restores_do_not_use_up_the_ids_of_a_cluster_without_schemas),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

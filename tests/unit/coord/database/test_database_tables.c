@@ -89,7 +89,7 @@ static bool mentions(struct node *n, const char *names, const char *text)
 }
 
 /* A new table changes neither number. A new column or level does: read coord/image/level.h. */
-static void rows_and_digest_keep_their_form(void **state)
+TEST_WITH(rows_and_digest_keep_their_form, set_up, tear_down)
 {
     struct node *n = *state;
     struct buffer all = content(n, "true");
@@ -98,7 +98,7 @@ static void rows_and_digest_keep_their_form(void **state)
     buffer_deinit(&all);
 }
 
-static void only_its_removal_is_left_of_a_deleted_topic(void **state)
+TEST_WITH(only_its_removal_is_left_of_a_deleted_topic, set_up, tear_down)
 {
     struct node *n = *state;
     OK(delete_topic, TIERED);
@@ -116,7 +116,7 @@ static int64_t keep(struct node *n, struct uuid id)
 }
 
 /* It fails if a topic gets a column that deleted_content.c lacks. */
-static void a_kept_topic_has_all_its_rows_again_or_none_after_its_purge(void **state)
+TEST_WITH(a_kept_topic_has_all_its_rows_again_or_none_after_its_purge, set_up, tear_down)
 {
     const char *same = "name NOT IN ('cluster', 'streams', 'partitions', 'undeleted_topics')";
     struct node *n = *state;
@@ -136,7 +136,7 @@ static void a_kept_topic_has_all_its_rows_again_or_none_after_its_purge(void **s
     buffer_deinit(&after);
 }
 
-static void topics_that_are_deleted_together_read_the_offsets_once(void **state)
+TEST_WITH(topics_that_are_deleted_together_read_the_offsets_once, set_up, tear_down)
 {
     struct node *n = *state;
     struct buffer first = {0}, second = {0};
@@ -151,18 +151,4 @@ static void topics_that_are_deleted_together_read_the_offsets_once(void **state)
     assert_int_equal(sqlite3_stmt_status(st, SQLITE_STMTSTATUS_RUN, 0), 1);
     buffer_deinit(&first);
     buffer_deinit(&second);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(rows_and_digest_keep_their_form, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(only_its_removal_is_left_of_a_deleted_topic, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(a_kept_topic_has_all_its_rows_again_or_none_after_its_purge,
-                                        set_up, tear_down),
-        cmocka_unit_test_setup_teardown(topics_that_are_deleted_together_read_the_offsets_once,
-                                        set_up, tear_down),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

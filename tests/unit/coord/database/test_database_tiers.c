@@ -33,7 +33,7 @@ static int set_up(void **state)
     return 0;
 }
 
-static void a_commit_needs_the_leaders_epoch_and_the_heads_version(void **state)
+TEST_WITH(a_commit_needs_the_leaders_epoch_and_the_heads_version, set_up, tear_down)
 {
     struct node *n = *state;
     assert_int_equal(commit(n, 0, 0, 0, 10), ERR_INVALID_CONFIG);
@@ -48,7 +48,7 @@ static void a_commit_needs_the_leaders_epoch_and_the_heads_version(void **state)
     assert_int_equal(commit(n, 1, 1, 0, 20), ERR_UNKNOWN_TOPIC_ID);
 }
 
-static void the_start_never_goes_back_also_when_the_tier_is_switched_off(void **state)
+TEST_WITH(the_start_never_goes_back_also_when_the_tier_is_switched_off, set_up, tear_down)
 {
     struct node *n = *state;
     enable(n, "true");
@@ -67,7 +67,7 @@ static void the_start_never_goes_back_also_when_the_tier_is_switched_off(void **
     assert_int_equal(head(n)->index.size, 0);
 }
 
-static void the_leaders_epoch_passes_that_of_the_heads_records(void **state)
+TEST_WITH(the_leaders_epoch_passes_that_of_the_heads_records, set_up, tear_down)
 {
     struct node *n = *state;
     enable(n, "true");
@@ -90,23 +90,9 @@ static int64_t generation_after_restore(struct node *n)
     return generation;
 }
 
-static void each_restore_begins_a_later_generation(void **state)
+TEST_WITH(each_restore_begins_a_later_generation, set_up, tear_down)
 {
     int64_t first = generation_after_restore(*state);
     assert_true(first > 0);
     assert_true(generation_after_restore(*state) > first);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_commit_needs_the_leaders_epoch_and_the_heads_version,
-                                        set_up, tear_down),
-        cmocka_unit_test_setup_teardown(
-            the_start_never_goes_back_also_when_the_tier_is_switched_off, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(the_leaders_epoch_passes_that_of_the_heads_records, set_up,
-                                        tear_down),
-        cmocka_unit_test_setup_teardown(each_restore_begins_a_later_generation, set_up, tear_down),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,16 +4,11 @@
  */
 #pragma once
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "coord/groups/classic/group_classic.h"
+#include "tests/unit/unit.h"
 
 #define KIT_TOKENS       4096
 #define KIT_SESSION_MS   10000

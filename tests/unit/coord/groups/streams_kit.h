@@ -6,8 +6,6 @@
 
 #include "coord/groups/streams/streams_group.h"
 
-#define TEST(name) static void name(void **state __attribute__((unused)))
-
 #define SK_SESSION_MS   45000
 #define SK_REBALANCE_MS 60000
 #define SK_MEMBERS      24

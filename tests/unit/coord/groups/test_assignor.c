@@ -101,9 +101,8 @@ static void assert_even(const struct bench *b)
     assert_in_range(most - least, 0, 1);
 }
 
-static void uniform_shares_evenly_and_moves_only_what_it_must(void **state)
+TEST(uniform_shares_evenly_and_moves_only_what_it_must)
 {
-    (void)state;
     struct bench *b = bench_new(3);
     topic(b, "a", 7);
     topic(b, "b", 5);
@@ -128,9 +127,8 @@ static void uniform_shares_evenly_and_moves_only_what_it_must(void **state)
     bench_free(b);
 }
 
-static void uniform_gives_more_members_than_partitions_one_each_at_most(void **state)
+TEST(uniform_gives_more_members_than_partitions_one_each_at_most)
 {
-    (void)state;
     struct bench *b = bench_new(5);
     topic(b, "a", 3);
     all_want_all(b);
@@ -140,9 +138,8 @@ static void uniform_gives_more_members_than_partitions_one_each_at_most(void **s
     bench_free(b);
 }
 
-static void uniform_levels_members_that_want_different_topics(void **state)
+TEST(uniform_levels_members_that_want_different_topics)
 {
-    (void)state;
     struct bench *b = bench_new(3);
     topic(b, "a", 6);
     topic(b, "b", 2);
@@ -172,9 +169,8 @@ static void uniform_levels_members_that_want_different_topics(void **state)
 }
 
 /* Each topic has one partition with one replica, and each replica is in a different rack. */
-static void uniform_gives_partitions_to_members_in_their_rack(void **state)
+TEST(uniform_gives_partitions_to_members_in_their_rack)
 {
-    (void)state;
     static const char *const RACKS[] = {"r1", "r2", "r3"};
     struct bench *b = bench_new(3);
     for (int32_t id = 2; id <= 4; id++) {
@@ -199,9 +195,8 @@ static void uniform_gives_partitions_to_members_in_their_rack(void **state)
     bench_free(b);
 }
 
-static void range_cuts_topics_alike_and_puts_static_members_first(void **state)
+TEST(range_cuts_topics_alike_and_puts_static_members_first)
 {
-    (void)state;
     struct bench *b = bench_new(2);
     topic(b, "a", 3);
     topic(b, "b", 3);
@@ -226,9 +221,8 @@ static uint32_t draw(uint64_t *seed, uint32_t below)
     return (uint32_t)(*seed >> 33) % below;
 }
 
-static void every_wanted_partition_is_somebodys(void **state)
+TEST(every_wanted_partition_is_somebodys)
 {
-    (void)state;
     for (uint64_t n = 1; n <= 200; n++) {
         uint64_t seed = n;
         struct bench *b = bench_new(1 + (int32_t)draw(&seed, 12));
@@ -258,17 +252,4 @@ static void every_wanted_partition_is_somebodys(void **state)
         }
         bench_free(b);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(uniform_shares_evenly_and_moves_only_what_it_must),
-        cmocka_unit_test(uniform_gives_more_members_than_partitions_one_each_at_most),
-        cmocka_unit_test(uniform_levels_members_that_want_different_topics),
-        cmocka_unit_test(uniform_gives_partitions_to_members_in_their_rack),
-        cmocka_unit_test(range_cuts_topics_alike_and_puts_static_members_first),
-        cmocka_unit_test(every_wanted_partition_is_somebodys),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,6 @@
 /* Subscriptions by regular expression, for members that may not describe every topic. */
 #include "consumer_kit.h"
 
-#define TEST(name) static void name(void **state __attribute__((unused)))
-
 static void allow(struct consumer_kit *k, const char *topic, const char *principal,
                   const char *host)
 {
@@ -148,16 +146,4 @@ TEST(a_member_can_become_a_client_with_other_rights)
     assert_int_equal(k->members[0].has.count, 0);
     assert_int_equal(k->members[1].has.count, 6);
     ck_free(k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_member_matches_what_it_may_describe),
-        cmocka_unit_test(members_follow_their_acls),
-        cmocka_unit_test(a_new_coordinator_knows_the_members_rights),
-        cmocka_unit_test(a_right_may_be_for_one_host),
-        cmocka_unit_test(a_member_can_become_a_client_with_other_rights),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,8 +1,6 @@
 /* Groups of the consumer protocol: assignments when members join, leave or fall silent. */
 #include "consumer_kit.h"
 
-#define TEST(name) static void name(void **state __attribute__((unused)))
-
 TEST(the_first_member_has_all_at_once)
 {
     struct consumer_kit *k = ck_new(1);
@@ -620,39 +618,4 @@ TEST(no_partition_is_ever_two_members_and_all_ends_well)
         assert_int_equal(all, 12);
         ck_free(k);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_first_member_has_all_at_once),
-        cmocka_unit_test(what_the_second_gets_is_given_up_by_the_first_before),
-        cmocka_unit_test(a_group_whose_epochs_are_used_up_begins_again_with_the_first),
-        cmocka_unit_test(who_gives_nothing_up_in_time_is_out),
-        cmocka_unit_test(who_is_silent_is_out),
-        cmocka_unit_test(a_member_that_leaves_makes_room_at_once),
-        cmocka_unit_test(other_epochs_than_the_members_are_fenced),
-        cmocka_unit_test(a_fenced_member_comes_back_with_epoch_0),
-        cmocka_unit_test(a_member_with_epoch_0_has_nothing_and_what_it_was_to_give_up_is_free),
-        cmocka_unit_test(unknown_members_and_full_groups_are_told_so),
-        cmocka_unit_test(an_old_client_is_given_an_id),
-        cmocka_unit_test(new_partitions_and_topics_begin_an_epoch_with_the_next_heartbeat),
-        cmocka_unit_test(a_deleted_topic_is_given_up),
-        cmocka_unit_test(a_member_that_wants_other_topics_gives_up_the_old_ones),
-        cmocka_unit_test(assignments_do_not_follow_each_other_faster_than_the_interval),
-        cmocka_unit_test(who_joins_a_group_that_all_have_left_does_not_wait),
-        cmocka_unit_test(a_member_with_an_expression_follows_the_topics_that_match),
-        cmocka_unit_test(a_wrong_expression_is_refused_and_changes_nothing),
-        cmocka_unit_test(a_new_coordinator_matches_expressions_anew_without_a_new_epoch),
-        cmocka_unit_test(a_static_member_that_is_away_finds_what_it_had),
-        cmocka_unit_test(an_instance_that_is_there_cannot_be_taken),
-        cmocka_unit_test(a_static_member_that_stays_away_is_out),
-        cmocka_unit_test(no_answer_leaves_before_what_it_says_is_durable),
-        cmocka_unit_test(a_heartbeat_without_news_waits_for_a_write_that_is_under_way),
-        cmocka_unit_test(a_new_coordinator_goes_on_where_the_old_one_was),
-        cmocka_unit_test(commits_are_checked_by_member_epoch),
-        cmocka_unit_test(offsets_expire_by_their_age_but_not_of_topics_that_are_read),
-        cmocka_unit_test(no_partition_is_ever_two_members_and_all_ends_well),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

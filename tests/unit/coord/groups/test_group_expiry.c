@@ -36,9 +36,8 @@ static bool expired(const struct group_classic *g, const char *topic, int64_t si
     return group_offset_expired(g, since_ms, &age, now_ms, RETENTION_MS);
 }
 
-static void a_topic_that_a_member_reads_is_subscribed(void **state)
+TEST(a_topic_that_a_member_reads_is_subscribed)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     assert_false(group_classic_subscribes(&k->g, SLICE("a"))); /* the group has no members */
     subscribed(k, "consumer", slice_of(METADATA, sizeof(METADATA)));
@@ -48,9 +47,8 @@ static void a_topic_that_a_member_reads_is_subscribed(void **state)
     group_kit_free(k);
 }
 
-static void what_cannot_be_read_may_subscribe_to_anything(void **state)
+TEST(what_cannot_be_read_may_subscribe_to_anything)
 {
-    (void)state;
     for (size_t size = 0; size < 11; size++) {
         struct group_kit *k = group_kit_new();
         uint8_t *cut = mem_alloc(size);
@@ -62,9 +60,8 @@ static void what_cannot_be_read_may_subscribe_to_anything(void **state)
     }
 }
 
-static void c54_offsets_of_a_living_group_stay(void **state)
+TEST(c54_offsets_of_a_living_group_stay)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     subscribed(k, "consumer", slice_of(METADATA, sizeof(METADATA)));
     assert_false(expired(&k->g, "a", 0, OLD_MS + 100 * RETENTION_MS));
@@ -75,18 +72,16 @@ static void c54_offsets_of_a_living_group_stay(void **state)
     group_kit_free(k);
 }
 
-static void offsets_of_other_kinds_of_groups_stay_while_there_are_members(void **state)
+TEST(offsets_of_other_kinds_of_groups_stay_while_there_are_members)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     subscribed(k, "connect", SLICE("x"));
     assert_false(expired(&k->g, "a", 0, OLD_MS + 100 * RETENTION_MS));
     group_kit_free(k);
 }
 
-static void c54_the_clock_of_an_empty_group_starts_when_the_last_member_left(void **state)
+TEST(c54_the_clock_of_an_empty_group_starts_when_the_last_member_left)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[1][64];
     kit_stable(k, ids, 1);
@@ -100,25 +95,11 @@ static void c54_the_clock_of_an_empty_group_starts_when_the_last_member_left(voi
     group_kit_free(k);
 }
 
-static void simple_consumers_are_judged_by_the_commit(void **state)
+TEST(simple_consumers_are_judged_by_the_commit)
 {
-    (void)state;
     assert_false(expired(NULL, "a", 0, OLD_MS + RETENTION_MS - 1));
     assert_true(expired(NULL, "a", 0, OLD_MS + RETENTION_MS));
     struct group_offset_age asked = {SLICE("a"), OLD_MS, OLD_MS + 10};
     assert_true(group_offset_expired(NULL, 0, &asked, OLD_MS + 10, RETENTION_MS));
     assert_false(group_offset_expired(NULL, 0, &asked, OLD_MS + 9, RETENTION_MS));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_topic_that_a_member_reads_is_subscribed),
-        cmocka_unit_test(what_cannot_be_read_may_subscribe_to_anything),
-        cmocka_unit_test(c54_offsets_of_a_living_group_stay),
-        cmocka_unit_test(offsets_of_other_kinds_of_groups_stay_while_there_are_members),
-        cmocka_unit_test(c54_the_clock_of_an_empty_group_starts_when_the_last_member_left),
-        cmocka_unit_test(simple_consumers_are_judged_by_the_commit),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

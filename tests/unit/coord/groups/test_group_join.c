@@ -1,9 +1,8 @@
 /* Joining a classic group. */
 #include "group_kit.h"
 
-static void a_new_member_is_told_its_id_and_joins_with_it(void **state)
+TEST(a_new_member_is_told_its_id_and_joins_with_it)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char id[64];
     KIT_JOIN(k, .version = 4);
@@ -19,9 +18,8 @@ static void a_new_member_is_told_its_id_and_joins_with_it(void **state)
     group_kit_free(k);
 }
 
-static void an_id_that_is_not_used_is_forgotten_and_holds_nobody_up(void **state)
+TEST(an_id_that_is_not_used_is_forgotten_and_holds_nobody_up)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     kit_stable(k, ids, 1);
@@ -38,9 +36,8 @@ static void an_id_that_is_not_used_is_forgotten_and_holds_nobody_up(void **state
     group_kit_free(k);
 }
 
-static void the_first_rebalance_waits_for_more_members_but_not_for_ever(void **state)
+TEST(the_first_rebalance_waits_for_more_members_but_not_for_ever)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     k->g.config.initial_delay_ms = 3000;
     int first = KIT_JOIN(k, .rebalance_ms = 7000, .session_ms = 60000);
@@ -59,9 +56,8 @@ static void the_first_rebalance_waits_for_more_members_but_not_for_ever(void **s
     group_kit_free(k);
 }
 
-static void the_first_rebalance_ends_after_the_delay_when_nobody_else_came(void **state)
+TEST(the_first_rebalance_ends_after_the_delay_when_nobody_else_came)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     k->g.config.initial_delay_ms = 3000;
     int first = KIT_JOIN(k, .rebalance_ms = 60000);
@@ -72,9 +68,8 @@ static void the_first_rebalance_ends_after_the_delay_when_nobody_else_came(void 
     group_kit_free(k);
 }
 
-static void only_the_leader_hears_of_all_members(void **state)
+TEST(only_the_leader_hears_of_all_members)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64], members[160];
     kit_stable(k, ids, 1);
@@ -89,9 +84,8 @@ static void only_the_leader_hears_of_all_members(void **state)
     group_kit_free(k);
 }
 
-static void the_protocol_is_one_that_all_support_and_most_prefer(void **state)
+TEST(the_protocol_is_one_that_all_support_and_most_prefer)
 {
-    (void)state;
     static const struct {
         const char *protocols[3];
         const char *chosen;
@@ -113,9 +107,8 @@ static void the_protocol_is_one_that_all_support_and_most_prefer(void **state)
     }
 }
 
-static void joins_that_are_refused(void **state)
+TEST(joins_that_are_refused)
 {
-    (void)state;
     static const struct {
         struct kit_join join;
         enum error_code err;
@@ -142,9 +135,8 @@ static void joins_that_are_refused(void **state)
     group_kit_free(k);
 }
 
-static void an_empty_group_takes_no_member_without_protocols(void **state)
+TEST(an_empty_group_takes_no_member_without_protocols)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     KIT_JOIN(k, .protocols = "");
     assert_int_equal(kit_last(k)->err, ERR_INCONSISTENT_GROUP_PROTOCOL);
@@ -153,9 +145,8 @@ static void an_empty_group_takes_no_member_without_protocols(void **state)
     group_kit_free(k);
 }
 
-static void a_full_group_refuses_new_members_only(void **state)
+TEST(a_full_group_refuses_new_members_only)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     k->g.config.size_max = 2;
@@ -169,9 +160,8 @@ static void a_full_group_refuses_new_members_only(void **state)
     group_kit_free(k);
 }
 
-static void a_follower_that_asks_again_disturbs_nobody(void **state)
+TEST(a_follower_that_asks_again_disturbs_nobody)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     kit_stable(k, ids, 2);
@@ -182,9 +172,8 @@ static void a_follower_that_asks_again_disturbs_nobody(void **state)
     group_kit_free(k);
 }
 
-static void the_leader_or_new_metadata_makes_the_group_rebalance(void **state)
+TEST(the_leader_or_new_metadata_makes_the_group_rebalance)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     kit_stable(k, ids, 2);
@@ -198,9 +187,8 @@ static void the_leader_or_new_metadata_makes_the_group_rebalance(void **state)
     group_kit_free(k);
 }
 
-static void a_lost_answer_is_given_again(void **state)
+TEST(a_lost_answer_is_given_again)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     KIT_JOIN(k, .version = 3);
     char id[64];
@@ -212,9 +200,8 @@ static void a_lost_answer_is_given_again(void **state)
     group_kit_free(k);
 }
 
-static void a_second_join_of_a_waiting_member_answers_the_first(void **state)
+TEST(a_second_join_of_a_waiting_member_answers_the_first)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     kit_stable(k, ids, 2);
@@ -226,9 +213,8 @@ static void a_second_join_of_a_waiting_member_answers_the_first(void **state)
     group_kit_free(k);
 }
 
-static void who_does_not_come_back_in_time_is_out(void **state)
+TEST(who_does_not_come_back_in_time_is_out)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[3][64];
     kit_stable(k, ids, 2);
@@ -247,25 +233,4 @@ static void who_does_not_come_back_in_time_is_out(void **state)
     assert_string_equal(k->answers[joins].leader, k->answers[joins].member_id);
     assert_int_equal(kit_beat(k, ids[0], 3), ERR_UNKNOWN_MEMBER_ID);
     group_kit_free(k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_new_member_is_told_its_id_and_joins_with_it),
-        cmocka_unit_test(an_id_that_is_not_used_is_forgotten_and_holds_nobody_up),
-        cmocka_unit_test(the_first_rebalance_waits_for_more_members_but_not_for_ever),
-        cmocka_unit_test(the_first_rebalance_ends_after_the_delay_when_nobody_else_came),
-        cmocka_unit_test(only_the_leader_hears_of_all_members),
-        cmocka_unit_test(the_protocol_is_one_that_all_support_and_most_prefer),
-        cmocka_unit_test(joins_that_are_refused),
-        cmocka_unit_test(an_empty_group_takes_no_member_without_protocols),
-        cmocka_unit_test(a_full_group_refuses_new_members_only),
-        cmocka_unit_test(a_follower_that_asks_again_disturbs_nobody),
-        cmocka_unit_test(the_leader_or_new_metadata_makes_the_group_rebalance),
-        cmocka_unit_test(a_lost_answer_is_given_again),
-        cmocka_unit_test(a_second_join_of_a_waiting_member_answers_the_first),
-        cmocka_unit_test(who_does_not_come_back_in_time_is_out),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

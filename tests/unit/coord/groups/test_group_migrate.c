@@ -4,8 +4,6 @@
 #include "coord/groups/consumer/group_embedded.h"
 #include "proto/wire.h"
 
-#define TEST(name) static void name(void **state __attribute__((unused)))
-
 /* A consumer that uses the classic protocol: its partitions and its state. */
 struct classic_client {
     char id[64];
@@ -491,21 +489,4 @@ TEST(a_moving_group_survives_its_coordinator)
     buffer_deinit(&blob);
     buffer_deinit(&again);
     mk_free(k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(classic_members_keep_what_they_have_until_they_are_told),
-        cmocka_unit_test(the_last_consumer_member_leaves_a_classic_group_behind),
-        cmocka_unit_test(what_a_classic_member_has_not_given_up_yet_stays_its_own),
-        cmocka_unit_test(who_waits_in_a_rebalance_is_told_to_join_again),
-        cmocka_unit_test(members_with_data_of_their_own_stay_classic),
-        cmocka_unit_test(classic_members_are_checked_as_ever),
-        cmocka_unit_test(a_classic_member_that_does_not_rejoin_or_sync_is_out),
-        cmocka_unit_test(a_classic_member_that_heartbeats_as_a_consumer_is_classic_no_more),
-        cmocka_unit_test(a_stored_classic_member_without_protocols_is_a_consumer),
-        cmocka_unit_test(a_moving_group_survives_its_coordinator),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

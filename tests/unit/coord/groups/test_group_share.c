@@ -111,7 +111,9 @@ static void settle(struct world *w)
             beat(w, i % MEMBERS_MAX);
 }
 
-static void partitions_come_once_their_state_exists_and_without_a_long_wait(void **state)
+#define KIT_TEST(name) TEST_WITH(name, world_new, world_free)
+
+KIT_TEST(partitions_come_once_their_state_exists_and_without_a_long_wait)
 {
     struct world *w = *state;
     w->e.assignment_interval_ms = 1000;
@@ -131,7 +133,7 @@ static void partitions_come_once_their_state_exists_and_without_a_long_wait(void
     assert_true(w->has[1].count > 0);
 }
 
-static void added_partitions_begin_at_zero_and_deleted_topics_go(void **state)
+KIT_TEST(added_partitions_begin_at_zero_and_deleted_topics_go)
 {
     struct world *w = *state;
     assert_int_equal(kit_topic(&w->kit, "a", 1, 1), ERR_NONE);
@@ -156,7 +158,7 @@ static void added_partitions_begin_at_zero_and_deleted_topics_go(void **state)
     assert_int_equal(row(w, "a", 0)->start_offset, 0);
 }
 
-static void state_epochs_never_repeat(void **state)
+KIT_TEST(state_epochs_never_repeat)
 {
     struct world *w = *state;
     assert_int_equal(kit_topic(&w->kit, "a", 1, 1), ERR_NONE);
@@ -184,7 +186,7 @@ static void state_epochs_never_repeat(void **state)
     assert_null(row(w, "a", 1));
 }
 
-static void wrong_epochs_are_fenced_and_a_lost_answer_is_repeated(void **state)
+KIT_TEST(wrong_epochs_are_fenced_and_a_lost_answer_is_repeated)
 {
     struct world *w = *state;
     w->e.size_max = 1;
@@ -203,7 +205,7 @@ static void wrong_epochs_are_fenced_and_a_lost_answer_is_repeated(void **state)
     assert_int_equal(beat_as(w, 0, 0, "a"), ERR_NONE);
 }
 
-static void silent_members_are_removed_and_the_others_get_their_partitions(void **state)
+KIT_TEST(silent_members_are_removed_and_the_others_get_their_partitions)
 {
     struct world *w = *state;
     struct group_effects fx;
@@ -243,7 +245,7 @@ static size_t spread_check(struct world *w, size_t partitions, const struct part
     return moved;
 }
 
-static void every_partition_has_enough_members_and_few_move(void **state)
+KIT_TEST(every_partition_has_enough_members_and_few_move)
 {
     for (size_t partitions = 1; partitions <= 40; partitions += 1 + partitions / 8) {
         struct world *w = *state;
@@ -270,7 +272,7 @@ static void every_partition_has_enough_members_and_few_move(void **state)
     }
 }
 
-static void wide_assignments_are_bounded_and_leave_no_partition_to_one_member(void **state)
+KIT_TEST(wide_assignments_are_bounded_and_leave_no_partition_to_one_member)
 {
     struct world *w = *state;
     int holders[200] = {0};
@@ -291,7 +293,7 @@ static void wide_assignments_are_bounded_and_leave_no_partition_to_one_member(vo
         assert_in_range(*count, 8, 12);
 }
 
-static void members_get_only_their_own_topics(void **state)
+KIT_TEST(members_get_only_their_own_topics)
 {
     struct world *w = *state;
     assert_int_equal(kit_topic(&w->kit, "a", 1, 1), ERR_NONE);
@@ -305,7 +307,7 @@ static void members_get_only_their_own_topics(void **state)
     assert_int_equal(w->has[1].count, 3);
 }
 
-static void another_coordinator_goes_on_without_a_new_epoch(void **state)
+KIT_TEST(another_coordinator_goes_on_without_a_new_epoch)
 {
     struct world *w = *state;
     struct buffer blob = {0};
@@ -328,11 +330,10 @@ static void another_coordinator_goes_on_without_a_new_epoch(void **state)
     buffer_deinit(&blob);
 }
 
-static void durations_are_read_as_in_iso_8601(void **state)
+KIT_TEST(durations_are_read_as_in_iso_8601)
 {
     static const char *const WRONG[] = {"P",    "PT",    "P1H", "PT1D",  "PT1S1M",  "PT1.5H",
                                         "P1DT", "PT-1S", "1H",  "PT1H ", "PT1HT1M", "PTS"};
-    (void)state;
     assert_int_equal(share_reset_duration_ms(SLICE("by_duration:P1DT2H3M4.5S")), 93784500);
     assert_int_equal(share_reset_duration_ms(SLICE("by_duration:pt0s")), 0);
     assert_int_equal(share_reset_duration_ms(SLICE("by_duration:P7D")), 604800000);
@@ -341,23 +342,4 @@ static void durations_are_read_as_in_iso_8601(void **state)
         snprintf(text, sizeof(text), "by_duration:%s", *wrong);
         assert_int_equal(share_reset_duration_ms(slice_from_text(text)), -1);
     }
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, world_new, world_free)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(partitions_come_once_their_state_exists_and_without_a_long_wait),
-        TEST(added_partitions_begin_at_zero_and_deleted_topics_go),
-        TEST(state_epochs_never_repeat),
-        TEST(wrong_epochs_are_fenced_and_a_lost_answer_is_repeated),
-        TEST(silent_members_are_removed_and_the_others_get_their_partitions),
-        TEST(every_partition_has_enough_members_and_few_move),
-        TEST(wide_assignments_are_bounded_and_leave_no_partition_to_one_member),
-        TEST(members_get_only_their_own_topics),
-        TEST(another_coordinator_goes_on_without_a_new_epoch),
-        TEST(durations_are_read_as_in_iso_8601),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

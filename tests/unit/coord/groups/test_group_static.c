@@ -24,9 +24,8 @@ static enum error_code beat_static(struct group_kit *k, const char *id, const ch
                                    k->g.generation, k->now_ms);
 }
 
-static void c51_a_static_member_comes_back_without_a_rebalance(void **state)
+TEST(c51_a_static_member_comes_back_without_a_rebalance)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64], back[64];
     static_pair(k, ids);
@@ -45,9 +44,8 @@ static void c51_a_static_member_comes_back_without_a_rebalance(void **state)
     group_kit_free(k);
 }
 
-static void an_older_static_leader_does_not_take_itself_for_one(void **state)
+TEST(an_older_static_leader_does_not_take_itself_for_one)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     static_pair(k, ids);
@@ -58,9 +56,8 @@ static void an_older_static_leader_does_not_take_itself_for_one(void **state)
     group_kit_free(k);
 }
 
-static void the_answer_to_a_static_member_waits_until_its_id_is_durable(void **state)
+TEST(the_answer_to_a_static_member_waits_until_its_id_is_durable)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     static_pair(k, ids);
@@ -72,9 +69,8 @@ static void the_answer_to_a_static_member_waits_until_its_id_is_durable(void **s
     group_kit_free(k);
 }
 
-static void who_was_replaced_is_fenced(void **state)
+TEST(who_was_replaced_is_fenced)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     static_pair(k, ids);
@@ -91,9 +87,8 @@ static void who_was_replaced_is_fenced(void **state)
     group_kit_free(k);
 }
 
-static void who_waits_while_it_is_replaced_is_fenced(void **state)
+TEST(who_waits_while_it_is_replaced_is_fenced)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     static_pair(k, ids);
@@ -107,9 +102,8 @@ static void who_waits_while_it_is_replaced_is_fenced(void **state)
     group_kit_free(k);
 }
 
-static void another_protocol_of_a_static_member_makes_the_group_rebalance(void **state)
+TEST(another_protocol_of_a_static_member_makes_the_group_rebalance)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     KIT_JOIN(k, .instance = "s", .version = 9, .protocols = "range sticky");
     char id[64];
@@ -122,9 +116,8 @@ static void another_protocol_of_a_static_member_makes_the_group_rebalance(void *
     group_kit_free(k);
 }
 
-static void a_static_member_keeps_its_place_through_a_rebalance(void **state)
+TEST(a_static_member_keeps_its_place_through_a_rebalance)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     static_pair(k, ids);
@@ -139,9 +132,8 @@ static void a_static_member_keeps_its_place_through_a_rebalance(void **state)
     group_kit_free(k);
 }
 
-static void an_administrator_removes_a_static_member_by_its_instance(void **state)
+TEST(an_administrator_removes_a_static_member_by_its_instance)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     struct group_effects fx;
@@ -161,9 +153,8 @@ static void an_administrator_removes_a_static_member_by_its_instance(void **stat
 
 /* --- The durable state --- */
 
-static void a_group_goes_on_where_its_coordinator_left_it(void **state)
+TEST(a_group_goes_on_where_its_coordinator_left_it)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     struct buffer blob = {0};
     char ids[2][64];
@@ -188,9 +179,8 @@ static void a_group_goes_on_where_its_coordinator_left_it(void **state)
     group_kit_free(k);
 }
 
-static void an_empty_group_keeps_its_generation(void **state)
+TEST(an_empty_group_keeps_its_generation)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     struct buffer blob = {0};
     char ids[1][64];
@@ -211,9 +201,8 @@ static void an_empty_group_keeps_its_generation(void **state)
 }
 
 /* group.max.size was lowered meanwhile. */
-static void a_group_that_is_too_large_rebalances_and_the_last_are_out(void **state)
+TEST(a_group_that_is_too_large_rebalances_and_the_last_are_out)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     struct buffer blob = {0};
     char ids[3][64];
@@ -241,9 +230,8 @@ static void a_group_that_is_too_large_rebalances_and_the_last_are_out(void **sta
     group_kit_free(k);
 }
 
-static void a_broken_state_is_an_error_and_leaves_an_empty_group(void **state)
+TEST(a_broken_state_is_an_error_and_leaves_an_empty_group)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     struct buffer blob = {0};
     char ids[2][64];
@@ -355,29 +343,8 @@ static void random_run(uint64_t seed)
     group_kit_free(k);
 }
 
-static void every_request_is_answered_once_whatever_happens(void **state)
+TEST(every_request_is_answered_once_whatever_happens)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 500; seed++)
         random_run(seed);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(c51_a_static_member_comes_back_without_a_rebalance),
-        cmocka_unit_test(an_older_static_leader_does_not_take_itself_for_one),
-        cmocka_unit_test(the_answer_to_a_static_member_waits_until_its_id_is_durable),
-        cmocka_unit_test(who_was_replaced_is_fenced),
-        cmocka_unit_test(who_waits_while_it_is_replaced_is_fenced),
-        cmocka_unit_test(another_protocol_of_a_static_member_makes_the_group_rebalance),
-        cmocka_unit_test(a_static_member_keeps_its_place_through_a_rebalance),
-        cmocka_unit_test(an_administrator_removes_a_static_member_by_its_instance),
-        cmocka_unit_test(a_group_goes_on_where_its_coordinator_left_it),
-        cmocka_unit_test(an_empty_group_keeps_its_generation),
-        cmocka_unit_test(a_group_that_is_too_large_rebalances_and_the_last_are_out),
-        cmocka_unit_test(a_broken_state_is_an_error_and_leaves_an_empty_group),
-        cmocka_unit_test(every_request_is_answered_once_whatever_happens),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

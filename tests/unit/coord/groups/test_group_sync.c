@@ -1,9 +1,8 @@
 /* Members of a classic group: assignments, heartbeats, leaving, commits, timeouts. */
 #include "group_kit.h"
 
-static void an_assignment_is_told_only_once_it_is_durable(void **state)
+TEST(an_assignment_is_told_only_once_it_is_durable)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char leader[64], assignment[128];
     KIT_JOIN(k, .version = 3);
@@ -22,9 +21,8 @@ static void an_assignment_is_told_only_once_it_is_durable(void **state)
     group_kit_free(k);
 }
 
-static void a_write_that_fails_makes_the_group_begin_anew(void **state)
+TEST(a_write_that_fails_makes_the_group_begin_anew)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char leader[64];
     KIT_JOIN(k, .version = 3);
@@ -39,9 +37,8 @@ static void a_write_that_fails_makes_the_group_begin_anew(void **state)
     group_kit_free(k);
 }
 
-static void a_write_that_ends_late_changes_nothing(void **state)
+TEST(a_write_that_ends_late_changes_nothing)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char leader[64];
     KIT_JOIN(k, .version = 3);
@@ -56,9 +53,8 @@ static void a_write_that_ends_late_changes_nothing(void **state)
     group_kit_free(k);
 }
 
-static void followers_wait_for_the_leaders_assignment(void **state)
+TEST(followers_wait_for_the_leaders_assignment)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64], assignment[256];
     kit_stable(k, ids, 2);
@@ -73,9 +69,8 @@ static void followers_wait_for_the_leaders_assignment(void **state)
     group_kit_free(k);
 }
 
-static void syncs_that_are_refused(void **state)
+TEST(syncs_that_are_refused)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     kit_stable(k, ids, 2);
@@ -87,9 +82,8 @@ static void syncs_that_are_refused(void **state)
     group_kit_free(k);
 }
 
-static void heartbeats_tell_of_the_rebalance(void **state)
+TEST(heartbeats_tell_of_the_rebalance)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     assert_int_equal(kit_beat(k, "nobody", 0), ERR_UNKNOWN_MEMBER_ID);
@@ -104,9 +98,8 @@ static void heartbeats_tell_of_the_rebalance(void **state)
     group_kit_free(k);
 }
 
-static void a_silent_member_is_out_after_its_session_timeout(void **state)
+TEST(a_silent_member_is_out_after_its_session_timeout)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     kit_stable(k, ids, 2);
@@ -121,9 +114,8 @@ static void a_silent_member_is_out_after_its_session_timeout(void **state)
     group_kit_free(k);
 }
 
-static void who_waits_for_an_answer_is_not_silent(void **state)
+TEST(who_waits_for_an_answer_is_not_silent)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     kit_stable(k, ids, 2);
@@ -137,9 +129,8 @@ static void who_waits_for_an_answer_is_not_silent(void **state)
     group_kit_free(k);
 }
 
-static void who_never_asks_for_its_assignment_is_out(void **state)
+TEST(who_never_asks_for_its_assignment_is_out)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     kit_stable(k, ids, 2);
@@ -158,9 +149,8 @@ static void who_never_asks_for_its_assignment_is_out(void **state)
     group_kit_free(k);
 }
 
-static void c46_leaving_ends_what_others_wait_for(void **state)
+TEST(c46_leaving_ends_what_others_wait_for)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[3][64];
     kit_stable(k, ids, 2);
@@ -174,9 +164,8 @@ static void c46_leaving_ends_what_others_wait_for(void **state)
     group_kit_free(k);
 }
 
-static void many_that_leave_at_once_make_one_rebalance(void **state)
+TEST(many_that_leave_at_once_make_one_rebalance)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[4][64];
     kit_stable(k, ids, 4);
@@ -191,9 +180,8 @@ static void many_that_leave_at_once_make_one_rebalance(void **state)
     group_kit_free(k);
 }
 
-static void the_last_that_leaves_makes_the_group_empty_and_durable(void **state)
+TEST(the_last_that_leaves_makes_the_group_empty_and_durable)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[1][64];
     kit_stable(k, ids, 1);
@@ -214,9 +202,8 @@ static enum error_code commit(struct group_kit *k, const char *id, int32_t gener
                                       k->now_ms);
 }
 
-static void who_may_commit(void **state)
+TEST(who_may_commit)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     assert_int_equal(commit(k, "", -1), ERR_NONE); /* a simple consumer */
@@ -233,9 +220,8 @@ static void who_may_commit(void **state)
     group_kit_free(k);
 }
 
-static void a_commit_is_a_sign_of_life(void **state)
+TEST(a_commit_is_a_sign_of_life)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[1][64];
     kit_stable(k, ids, 1);
@@ -246,9 +232,8 @@ static void a_commit_is_a_sign_of_life(void **state)
     group_kit_free(k);
 }
 
-static void nobody_is_put_out_for_a_pause_of_the_coordinator(void **state)
+TEST(nobody_is_put_out_for_a_pause_of_the_coordinator)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     kit_stable(k, ids, 2);
@@ -260,9 +245,8 @@ static void nobody_is_put_out_for_a_pause_of_the_coordinator(void **state)
     group_kit_free(k);
 }
 
-static void a_coordinator_that_goes_answers_who_waits(void **state)
+TEST(a_coordinator_that_goes_answers_who_waits)
 {
-    (void)state;
     struct group_kit *k = group_kit_new();
     char ids[2][64];
     kit_stable(k, ids, 2);
@@ -273,27 +257,4 @@ static void a_coordinator_that_goes_answers_who_waits(void **state)
     kit_take(k, &fx);
     assert_int_equal(k->answers[joins].err, ERR_NOT_COORDINATOR);
     group_kit_free(k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_assignment_is_told_only_once_it_is_durable),
-        cmocka_unit_test(a_write_that_fails_makes_the_group_begin_anew),
-        cmocka_unit_test(a_write_that_ends_late_changes_nothing),
-        cmocka_unit_test(followers_wait_for_the_leaders_assignment),
-        cmocka_unit_test(syncs_that_are_refused),
-        cmocka_unit_test(heartbeats_tell_of_the_rebalance),
-        cmocka_unit_test(a_silent_member_is_out_after_its_session_timeout),
-        cmocka_unit_test(who_waits_for_an_answer_is_not_silent),
-        cmocka_unit_test(who_never_asks_for_its_assignment_is_out),
-        cmocka_unit_test(c46_leaving_ends_what_others_wait_for),
-        cmocka_unit_test(many_that_leave_at_once_make_one_rebalance),
-        cmocka_unit_test(the_last_that_leaves_makes_the_group_empty_and_durable),
-        cmocka_unit_test(who_may_commit),
-        cmocka_unit_test(a_commit_is_a_sign_of_life),
-        cmocka_unit_test(nobody_is_put_out_for_a_pause_of_the_coordinator),
-        cmocka_unit_test(a_coordinator_that_goes_answers_who_waits),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -314,23 +314,3 @@ TEST(no_task_runs_twice_whatever_is_lost_and_the_group_settles)
         sk_free(k);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_new_member_takes_only_its_share_from_the_others),
-        cmocka_unit_test(a_second_process_gets_work_although_the_first_has_enough_threads),
-        cmocka_unit_test(standby_tasks_are_for_stores_and_in_other_processes),
-        cmocka_unit_test(a_task_of_a_lost_member_goes_to_its_standby),
-        cmocka_unit_test(after_a_restart_tasks_go_where_their_stores_are),
-        cmocka_unit_test(an_older_epoch_commits_only_for_tasks_that_it_has_kept_since),
-        cmocka_unit_test(a_member_that_keeps_its_tasks_is_removed_after_its_rebalance_timeout),
-        cmocka_unit_test(a_static_member_comes_back_to_its_tasks_without_a_new_epoch),
-        cmocka_unit_test(endpoints_are_sent_when_they_change_also_by_a_new_coordinator),
-        cmocka_unit_test(a_request_to_shut_down_holds_until_all_have_left),
-        cmocka_unit_test(epochs_begin_again_before_they_overflow),
-        cmocka_unit_test(a_damaged_state_is_refused_or_is_a_group),
-        cmocka_unit_test(no_task_runs_twice_whatever_is_lost_and_the_group_settles),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -168,17 +168,3 @@ TEST(any_topology_is_refused_or_has_a_status_or_runs)
     }
     assert_true(ran > 50);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(internal_topics_are_as_wide_as_their_inputs),
-        cmocka_unit_test(repartition_topics_follow_what_they_are_joined_with),
-        cmocka_unit_test(trouble_with_topics_is_a_status),
-        cmocka_unit_test(a_topology_that_cannot_work_is_refused),
-        cmocka_unit_test(a_group_keeps_its_first_topology),
-        cmocka_unit_test(tasks_follow_the_topics),
-        cmocka_unit_test(any_topology_is_refused_or_has_a_status_or_runs),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -7,9 +7,8 @@
 
 #define FOLDERS SLICE("/a,/b")
 
-static void folders_are_named_once_each_or_all_of_them(void **unused)
+TEST(folders_are_named_once_each_or_all_of_them)
 {
-    (void)unused;
     static const char *const GOOD[] = {"", " ", "*", "/a", "/b, /a"};
     static const char *const BAD[] = {"/c", "/a,/a", "*,/a", "*,*", "/a,"};
     FOR_EACH (text, GOOD, ARRAY_COUNT(GOOD))
@@ -29,9 +28,8 @@ static void assert_whole(struct kit *k, struct slice own, struct slice file, boo
     assert_int_equal(cordon_is_whole(kit_image(k), 1), whole);
 }
 
-static void a_setting_counts_before_the_file_even_when_it_is_empty(void **unused)
+TEST(a_setting_counts_before_the_file_even_when_it_is_empty)
 {
-    (void)unused;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 1);
@@ -47,9 +45,8 @@ static void a_setting_counts_before_the_file_even_when_it_is_empty(void **unused
     kit_deinit(&k);
 }
 
-static void a_cordoned_broker_keeps_what_it_has_and_gets_nothing_new(void **unused)
+TEST(a_cordoned_broker_keeps_what_it_has_and_gets_nothing_new)
 {
-    (void)unused;
     struct kit k;
     kit_init(&k);
     kit_level(&k, LEVEL_CORDONS);
@@ -67,9 +64,8 @@ static void a_cordoned_broker_keeps_what_it_has_and_gets_nothing_new(void **unus
     kit_deinit(&k);
 }
 
-static void balancing_and_draining_go_round_a_cordoned_broker(void **unused)
+TEST(balancing_and_draining_go_round_a_cordoned_broker)
 {
-    (void)unused;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 3);
@@ -98,15 +94,4 @@ static void balancing_and_draining_go_round_a_cordoned_broker(void **unused)
     assert_in_range(replicas_at(kit_image(&k), 4, false), 9, 11); /* broker 4 still counts as new */
     controller_free(c);
     kit_deinit(&k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(folders_are_named_once_each_or_all_of_them),
-        cmocka_unit_test(a_setting_counts_before_the_file_even_when_it_is_empty),
-        cmocka_unit_test(a_cordoned_broker_keeps_what_it_has_and_gets_nothing_new),
-        cmocka_unit_test(balancing_and_draining_go_round_a_cordoned_broker),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

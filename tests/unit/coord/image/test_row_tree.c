@@ -1,12 +1,7 @@
 /* The trees of large lists, beside a plain array. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "coord/image/row_tree.h"
 #include "proto/base/rng.h"
+#include "tests/unit/unit.h"
 
 #define KEYS 200
 #define KEPT 8
@@ -42,9 +37,8 @@ static void assert_same(const struct both *b)
         }
 }
 
-static void an_edit_leaves_earlier_trees_as_they_were(void **state)
+TEST(an_edit_leaves_earlier_trees_as_they_were)
 {
-    (void)state;
     struct both now = {0}, kept[KEPT] = {0};
     struct rng rng;
     rng_init(&rng, 1);
@@ -65,9 +59,8 @@ static void an_edit_leaves_earlier_trees_as_they_were(void **state)
     row_tree_unref(now.tree);
 }
 
-static void an_edit_among_100000_rows_visits_few(void **state)
+TEST(an_edit_among_100000_rows_visits_few)
 {
-    (void)state;
     struct row_tree *tree = NULL;
     for (int i = 0; i < 200000; i++) {
         struct pair p = {i % 2 ? i % 100000 : 200000 - i % 100000, 1};
@@ -76,13 +69,4 @@ static void an_edit_among_100000_rows_visits_few(void **state)
         assert_true(comparisons <= 24);
     }
     assert_null(tree);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_edit_leaves_earlier_trees_as_they_were),
-        cmocka_unit_test(an_edit_among_100000_rows_visits_few),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -30,9 +30,8 @@ static const enum error_code CODES[] = {['.'] = ERR_NONE,
                                         ['T'] = ERR_CONCURRENT_TRANSACTIONS,
                                         ['U'] = ERR_UNKNOWN_TOPIC_OR_PARTITION};
 
-static void each_cell_has_its_answer(void **state)
+TEST(each_cell_has_its_answer)
 {
-    (void)state;
     for (enum topic_operation op = 0; op < TOPIC_OPERATIONS; op++) {
         assert_true(CELLS[op] != NULL && strlen(CELLS[op]) == TOPIC_KINDS);
         for (enum topic_kind kind = 0; kind < TOPIC_KINDS; kind++)
@@ -41,9 +40,8 @@ static void each_cell_has_its_answer(void **state)
     }
 }
 
-static void just_what_takes_records_gets_markers_and_can_be_emptied(void **state)
+TEST(just_what_takes_records_gets_markers_and_can_be_emptied)
 {
-    (void)state;
     for (enum topic_kind kind = 0; kind < TOPIC_KINDS; kind++) {
         enum error_code produce = topic_allows(kind, TOPIC_PRODUCE, NULL);
         assert_int_equal(topic_allows(kind, TOPIC_DELETE_RECORDS, NULL), produce);
@@ -51,9 +49,8 @@ static void just_what_takes_records_gets_markers_and_can_be_emptied(void **state
     }
 }
 
-static void a_kind_follows_from_name_id_and_mirror(void **state)
+TEST(a_kind_follows_from_name_id_and_mirror)
 {
-    (void)state;
     static const struct {
         const char *name;
         struct uuid id;
@@ -78,14 +75,4 @@ static void a_kind_follows_from_name_id_and_mirror(void **state)
         struct image_topic t = {.name = slice_from_text(c->name), .id = c->id, .mirror = &mirror};
         assert_int_equal(topic_kind_of(&t), c->kind);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_cell_has_its_answer),
-        cmocka_unit_test(just_what_takes_records_gets_markers_and_can_be_emptied),
-        cmocka_unit_test(a_kind_follows_from_name_id_and_mirror),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,18 +3,13 @@
  */
 #pragma once
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-
-#include <cmocka.h>
 
 #include "coord/image/image_internal.h"
 #include "coord/image/level.h"
 #include "coord/metadata/metadata.h"
+#include "tests/unit/unit.h"
 
 struct kit {
     struct metadata *m;

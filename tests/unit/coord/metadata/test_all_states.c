@@ -291,16 +291,9 @@ static void walk_all(const char *min_isr)
     kit_deinit(&w.k);
 }
 
-static void every_state_is_safe_and_goes_on_if_it_can(void **state)
+TEST(every_state_is_safe_and_goes_on_if_it_can)
 {
-    (void)state;
     walk_all("1");
     walk_all("2");
     walk_all("3");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(every_state_is_safe_and_goes_on_if_it_can)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,9 +3,8 @@
 
 #include "proto/base/rng.h"
 
-static void every_field_survives(void **state)
+TEST(every_field_survives)
 {
-    (void)state;
     int32_t ids[2] = {4, 5};
     struct command_assignment as = {1, ids, 2};
     struct image_config configs[2] = {{SLICE("a"), SLICE("b")}, {SLICE("c"), SLICE_NULL}};
@@ -26,9 +25,8 @@ static void every_field_survives(void **state)
     buffer_deinit(&bytes);
 }
 
-static void a_count_of_minus_one_survives(void **state)
+TEST(a_count_of_minus_one_survives)
 {
-    (void)state;
     struct elect_leaders in = {.partitions_count = -1};
     struct buffer bytes = {0};
     command_encode_elect_leaders(&bytes, &in);
@@ -54,9 +52,8 @@ static struct slice sample_batch(struct buffer *out)
     return buffer_slice(out);
 }
 
-static void broken_batches_are_refused(void **state)
+TEST(broken_batches_are_refused)
 {
-    (void)state;
     struct buffer bytes = {0};
     struct slice whole = sample_batch(&bytes);
     assert_int_equal(command_batch_check(whole), ERR_NONE);
@@ -72,9 +69,8 @@ static void broken_batches_are_refused(void **state)
     buffer_deinit(&bytes);
 }
 
-static void no_bytes_break_the_check(void **state)
+TEST(no_bytes_break_the_check)
 {
-    (void)state;
     struct rng rng;
     rng_init(&rng, 1);
     struct buffer bytes = {0};
@@ -90,9 +86,8 @@ static void no_bytes_break_the_check(void **state)
     buffer_deinit(&bytes);
 }
 
-static void an_entry_may_be_padded(void **state)
+TEST(an_entry_may_be_padded)
 {
-    (void)state;
     struct buffer batch = {0};
     struct buffer entry = {0};
     struct slice one = sample_batch(&batch);
@@ -112,9 +107,8 @@ static void an_entry_may_be_padded(void **state)
     buffer_deinit(&entry);
 }
 
-static void results_survive(void **state)
+TEST(results_survive)
 {
-    (void)state;
     struct command_result in[2] = {{ERR_NONE, SLICE("v")}, {ERR_UNKNOWN_SERVER_ERROR, SLICE_NULL}};
     struct buffer bytes = {0};
     command_results_encode(&bytes, in, 2);
@@ -126,17 +120,4 @@ static void results_survive(void **state)
     assert_true(slice_is_null(out.list.items[1].value));
     vec_deinit(&out.list);
     buffer_deinit(&bytes);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_field_survives),
-        cmocka_unit_test(a_count_of_minus_one_survives),
-        cmocka_unit_test(broken_batches_are_refused),
-        cmocka_unit_test(no_bytes_break_the_check),
-        cmocka_unit_test(an_entry_may_be_padded),
-        cmocka_unit_test(results_survive),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -63,9 +63,8 @@ static int slots_of(struct kit *k, int32_t id)
         assert_ids(p_->isr, p_->isr_count, __VA_ARGS__);                                           \
     } while (0)
 
-static void a_stuck_broker_gives_up_all_roles_until_it_is_well(void **state)
+TEST(a_stuck_broker_gives_up_all_roles_until_it_is_well)
 {
-    (void)state;
     struct kit k;
     begin(&k, "2");
     demote(&k, 1, DEMOTION_STUCK);
@@ -85,9 +84,8 @@ static void a_stuck_broker_gives_up_all_roles_until_it_is_well(void **state)
     kit_deinit(&k);
 }
 
-static void slowness_leaves_two_in_sync_and_nothing_goes_below_the_minimum(void **state)
+TEST(slowness_leaves_two_in_sync_and_nothing_goes_below_the_minimum)
 {
-    (void)state;
     struct kit k;
     begin(&k, "3");
     assert_int_equal(kit_topic_on(&k, "pair", "1", IDS(1, 2), 2), ERR_NONE);
@@ -102,9 +100,8 @@ static void slowness_leaves_two_in_sync_and_nothing_goes_below_the_minimum(void 
     kit_deinit(&k);
 }
 
-static void a_slow_replica_helps_out_while_another_is_down(void **state)
+TEST(a_slow_replica_helps_out_while_another_is_down)
 {
-    (void)state;
     struct kit k;
     begin(&k, "2");
     demote(&k, 1, DEMOTION_SLOW);
@@ -118,9 +115,8 @@ static void a_slow_replica_helps_out_while_another_is_down(void **state)
     kit_deinit(&k);
 }
 
-static void a_slow_replica_takes_the_place_of_a_stuck_one(void **state)
+TEST(a_slow_replica_takes_the_place_of_a_stuck_one)
 {
-    (void)state;
     struct kit k;
     begin(&k, "2");
     demote(&k, 1, DEMOTION_SLOW);
@@ -133,9 +129,8 @@ static void a_slow_replica_takes_the_place_of_a_stuck_one(void **state)
     kit_deinit(&k);
 }
 
-static void an_unreached_broker_follows_and_leads_only_as_the_last(void **state)
+TEST(an_unreached_broker_follows_and_leads_only_as_the_last)
 {
-    (void)state;
     struct kit k;
     begin(&k, "1");
     demote(&k, 1, DEMOTION_UNREACHED);
@@ -152,9 +147,8 @@ static void an_unreached_broker_follows_and_leads_only_as_the_last(void **state)
     kit_deinit(&k);
 }
 
-static void one_of_two_disks_demotes_only_its_replicas(void **state)
+TEST(one_of_two_disks_demotes_only_its_replicas)
 {
-    (void)state;
     struct kit k;
     struct buffer list = {0};
     begin(&k, "2");
@@ -171,9 +165,8 @@ static void one_of_two_disks_demotes_only_its_replicas(void **state)
 }
 
 /* This and the next two show that the older level still decides as older software does. */
-static void a_slow_leader_stays_until_it_has_handed_over(void **state)
+TEST(a_slow_leader_stays_until_it_has_handed_over)
 {
-    (void)state;
     struct kit k;
     begin(&k, "2");
     assert_int_equal(demote_some(&k, 1, DEMOTION_SLOW, SLICE_NULL), ERR_NONE);
@@ -185,9 +178,8 @@ static void a_slow_leader_stays_until_it_has_handed_over(void **state)
     kit_deinit(&k);
 }
 
-static void an_eligible_replica_replaces_an_unreached_leader(void **state)
+TEST(an_eligible_replica_replaces_an_unreached_leader)
 {
-    (void)state;
     struct kit k;
     begin(&k, "2");
     demote(&k, 1, DEMOTION_UNREACHED);
@@ -201,9 +193,8 @@ static void an_eligible_replica_replaces_an_unreached_leader(void **state)
     kit_deinit(&k);
 }
 
-static void a_move_lets_a_slow_replica_in_only_for_its_end(void **state)
+TEST(a_move_lets_a_slow_replica_in_only_for_its_end)
 {
-    (void)state;
     struct kit k;
     begin(&k, "2");
     assert_int_equal(kit_register(&k, 4, 1, -1, NULL), ERR_NONE);
@@ -232,9 +223,8 @@ static int replicas_on(struct kit *k, const char *topic, int32_t id)
     return count;
 }
 
-static void new_partitions_avoid_a_demoted_broker_while_others_can_take_them(void **state)
+TEST(new_partitions_avoid_a_demoted_broker_while_others_can_take_them)
 {
-    (void)state;
     struct kit k;
     begin(&k, "2");
     demote(&k, 3, DEMOTION_STUCK);
@@ -253,20 +243,8 @@ static void new_partitions_avoid_a_demoted_broker_while_others_can_take_them(voi
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_stuck_broker_gives_up_all_roles_until_it_is_well),
-        cmocka_unit_test(slowness_leaves_two_in_sync_and_nothing_goes_below_the_minimum),
-        cmocka_unit_test(a_slow_replica_helps_out_while_another_is_down),
-        cmocka_unit_test(a_slow_replica_takes_the_place_of_a_stuck_one),
-        cmocka_unit_test(an_unreached_broker_follows_and_leads_only_as_the_last),
-        cmocka_unit_test(one_of_two_disks_demotes_only_its_replicas),
-        cmocka_unit_test(new_partitions_avoid_a_demoted_broker_while_others_can_take_them),
-        cmocka_unit_test(a_slow_leader_stays_until_it_has_handed_over),
-        cmocka_unit_test(an_eligible_replica_replaces_an_unreached_leader),
-        cmocka_unit_test(a_move_lets_a_slow_replica_in_only_for_its_end),
-    };
     level = LEVEL_DEMOTIONS;
-    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    int failed = unit_run(NULL, NULL);
     level = LEVEL_NOW;
-    return failed + cmocka_run_group_tests(tests, NULL, NULL);
+    return failed + unit_run(NULL, NULL);
 }

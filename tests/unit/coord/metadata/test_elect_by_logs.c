@@ -85,9 +85,8 @@ static void expect_reason(struct kit *k, const char *text)
     buffer_deinit(&said);
 }
 
-static void any_two_of_three_elect_the_longer_log(void **state)
+TEST(any_two_of_three_elect_the_longer_log)
 {
-    (void)state;
     for (int first = 1; first <= 3; first++) {
         for (int second = 1; second <= 3; second++) {
             for (int shorter = 0; first != second && shorter < 2; shorter++) {
@@ -108,9 +107,8 @@ static void any_two_of_three_elect_the_longer_log(void **state)
     }
 }
 
-static void equal_logs_are_in_sync_at_once_and_the_preferred_one_leads(void **state)
+TEST(equal_logs_are_in_sync_at_once_and_the_preferred_one_leads)
 {
-    (void)state;
     struct kit k;
     begin(&k, "2");
     all_die(&k);
@@ -124,9 +122,8 @@ static void equal_logs_are_in_sync_at_once_and_the_preferred_one_leads(void **st
     kit_deinit(&k);
 }
 
-static void a_later_epoch_beats_a_longer_log(void **state)
+TEST(a_later_epoch_beats_a_longer_log)
 {
-    (void)state;
     struct kit k;
     begin(&k, "2");
     all_die(&k);
@@ -135,9 +132,8 @@ static void a_later_epoch_beats_a_longer_log(void **state)
     kit_deinit(&k);
 }
 
-static void an_empty_disk_and_one_whole_copy_are_enough(void **state)
+TEST(an_empty_disk_and_one_whole_copy_are_enough)
 {
-    (void)state;
     struct kit k;
     begin(&k, "2");
     all_die(&k);
@@ -156,9 +152,8 @@ static void first_one_is_dropped(struct kit *k)
     assert_ids(partition(k)->isr, partition(k)->isr_count, 2, 3);
 }
 
-static void a_replica_that_is_no_member_leads_only_with_all_that_a_member_has(void **state)
+TEST(a_replica_that_is_no_member_leads_only_with_all_that_a_member_has)
 {
-    (void)state;
     static const struct {
         const char *outsider;
         int32_t leader;
@@ -181,9 +176,8 @@ static void a_replica_that_is_no_member_leads_only_with_all_that_a_member_has(vo
     }
 }
 
-static void a_longer_log_that_begins_earlier_is_never_cut(void **state)
+TEST(a_longer_log_that_begins_earlier_is_never_cut)
 {
-    (void)state;
     struct kit k;
     first_one_is_dropped(&k);
     assert_int_equal(returns(&k, "2 whole 500-1000 0@500"), -1);
@@ -192,9 +186,8 @@ static void a_longer_log_that_begins_earlier_is_never_cut(void **state)
     kit_deinit(&k);
 }
 
-static void a_member_with_a_sign_of_loss_waits_for_the_other_member(void **state)
+TEST(a_member_with_a_sign_of_loss_waits_for_the_other_member)
 {
-    (void)state;
     static const char *const members[] = {"2 doubtful 0-1000 0@0", "2 unsynced 0-1000 0@0",
                                           "2 damaged 0-0", "2 unreadable 0-0"};
     for (size_t i = 0; i < ARRAY_COUNT(members); i++) {
@@ -208,9 +201,8 @@ static void a_member_with_a_sign_of_loss_waits_for_the_other_member(void **state
     }
 }
 
-static void two_members_with_signs_of_loss_wait_for_a_running_third(void **state)
+TEST(two_members_with_signs_of_loss_wait_for_a_running_third)
 {
-    (void)state;
     for (int third_runs = 0; third_runs < 2; third_runs++) {
         struct kit k;
         begin(&k, "2");
@@ -228,9 +220,8 @@ static void two_members_with_signs_of_loss_wait_for_a_running_third(void **state
     }
 }
 
-static void the_last_member_with_a_sign_of_loss_waits_for_most_replicas(void **state)
+TEST(the_last_member_with_a_sign_of_loss_waits_for_most_replicas)
 {
-    (void)state;
     struct kit k;
     begin(&k, "1");
     for (int32_t id = 1; id <= 3; id++)
@@ -244,9 +235,8 @@ static void the_last_member_with_a_sign_of_loss_waits_for_most_replicas(void **s
     kit_deinit(&k);
 }
 
-static void with_write_caching_all_members_are_heard(void **state)
+TEST(with_write_caching_all_members_are_heard)
 {
-    (void)state;
     struct kit k;
     begin(&k, "2");
     all_die(&k);
@@ -256,9 +246,8 @@ static void with_write_caching_all_members_are_heard(void **state)
     kit_deinit(&k);
 }
 
-static void nothing_is_decided_without_a_broker_that_is_loading_its_logs(void **state)
+TEST(nothing_is_decided_without_a_broker_that_is_loading_its_logs)
 {
-    (void)state;
     struct kit k;
     first_one_is_dropped(&k);
     starts(&k, 3);
@@ -272,9 +261,8 @@ static void nothing_is_decided_without_a_broker_that_is_loading_its_logs(void **
     kit_deinit(&k);
 }
 
-static void an_unclean_election_takes_the_most_complete_log(void **state)
+TEST(an_unclean_election_takes_the_most_complete_log)
 {
-    (void)state;
     static const struct {
         const char *last_in_sync;
         int32_t leader;
@@ -296,9 +284,8 @@ static void an_unclean_election_takes_the_most_complete_log(void **state)
     }
 }
 
-static void a_clean_stop_needs_no_report(void **state)
+TEST(a_clean_stop_needs_no_report)
 {
-    (void)state;
     struct kit k;
     begin(&k, "2");
     all_die(&k);
@@ -309,9 +296,8 @@ static void a_clean_stop_needs_no_report(void **state)
     kit_deinit(&k);
 }
 
-static void a_crash_is_remembered_until_a_leader_takes_the_replica_back(void **state)
+TEST(a_crash_is_remembered_until_a_leader_takes_the_replica_back)
 {
-    (void)state;
     struct kit k;
     begin(&k, "3");
     assert_int_equal(KIT_FENCE(&k, 2), ERR_NONE);
@@ -327,9 +313,8 @@ static void a_crash_is_remembered_until_a_leader_takes_the_replica_back(void **s
     kit_deinit(&k);
 }
 
-static void an_outdated_report_does_not_count(void **state)
+TEST(an_outdated_report_does_not_count)
 {
-    (void)state;
     struct kit k;
     begin(&k, "2");
     all_die(&k);
@@ -345,9 +330,8 @@ static void an_outdated_report_does_not_count(void **state)
     kit_deinit(&k);
 }
 
-static void a_move_does_not_end_on_replicas_that_may_have_lost_records(void **state)
+TEST(a_move_does_not_end_on_replicas_that_may_have_lost_records)
 {
-    (void)state;
     struct kit k;
     begin(&k, "2");
     all_die(&k);
@@ -358,9 +342,8 @@ static void a_move_does_not_end_on_replicas_that_may_have_lost_records(void **st
     kit_deinit(&k);
 }
 
-static void no_copy_is_removed_while_the_partition_has_no_leader(void **state)
+TEST(no_copy_is_removed_while_the_partition_has_no_leader)
 {
-    (void)state;
     struct kit k;
     begin(&k, "2");
     all_die(&k);
@@ -395,9 +378,8 @@ static void unreached_one_is_left(struct kit *k, bool together)
     assert_int_equal(partition(k)->leader, -1);
 }
 
-static void an_unreached_leader_counts_as_down(void **state)
+TEST(an_unreached_leader_counts_as_down)
 {
-    (void)state;
     for (int together = 0; together < 2; together++) {
         struct kit k;
         unreached_one_is_left(&k, together);
@@ -412,39 +394,12 @@ static void an_unreached_leader_counts_as_down(void **state)
     }
 }
 
-static void it_leads_again_if_the_other_logs_are_not_enough(void **state)
+TEST(it_leads_again_if_the_other_logs_are_not_enough)
 {
-    (void)state;
     struct kit k;
     unreached_one_is_left(&k, true);
     reports(&k, "2 unsynced 0-1000 0@0");
     reports(&k, "3 unsynced 0-3000 0@0");
     assert_int_equal(partition(&k)->leader, 1);
     kit_deinit(&k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_copy_is_removed_while_the_partition_has_no_leader),
-        cmocka_unit_test(any_two_of_three_elect_the_longer_log),
-        cmocka_unit_test(equal_logs_are_in_sync_at_once_and_the_preferred_one_leads),
-        cmocka_unit_test(a_later_epoch_beats_a_longer_log),
-        cmocka_unit_test(an_empty_disk_and_one_whole_copy_are_enough),
-        cmocka_unit_test(a_replica_that_is_no_member_leads_only_with_all_that_a_member_has),
-        cmocka_unit_test(a_longer_log_that_begins_earlier_is_never_cut),
-        cmocka_unit_test(a_member_with_a_sign_of_loss_waits_for_the_other_member),
-        cmocka_unit_test(two_members_with_signs_of_loss_wait_for_a_running_third),
-        cmocka_unit_test(the_last_member_with_a_sign_of_loss_waits_for_most_replicas),
-        cmocka_unit_test(with_write_caching_all_members_are_heard),
-        cmocka_unit_test(nothing_is_decided_without_a_broker_that_is_loading_its_logs),
-        cmocka_unit_test(an_unclean_election_takes_the_most_complete_log),
-        cmocka_unit_test(a_clean_stop_needs_no_report),
-        cmocka_unit_test(a_crash_is_remembered_until_a_leader_takes_the_replica_back),
-        cmocka_unit_test(an_unreached_leader_counts_as_down),
-        cmocka_unit_test(it_leads_again_if_the_other_logs_are_not_enough),
-        cmocka_unit_test(an_outdated_report_does_not_count),
-        cmocka_unit_test(a_move_does_not_end_on_replicas_that_may_have_lost_records),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

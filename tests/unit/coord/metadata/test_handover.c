@@ -52,9 +52,8 @@ static enum error_code tell(struct kit *k, int64_t verdict)
     return KIT_RUN(k, alter_partition, &c);
 }
 
-static void only_the_verdict_of_this_handover_elects(void **state)
+TEST(only_the_verdict_of_this_handover_elects)
 {
-    (void)state;
     struct kit k;
     begin(&k, LEVEL_NOW);
     assert_int_equal(tell(&k, HANDOVER_READY), ERR_INVALID_REQUEST);
@@ -71,9 +70,8 @@ static void only_the_verdict_of_this_handover_elects(void **state)
     kit_deinit(&k);
 }
 
-static void a_sick_successor_ends_an_election(void **state)
+TEST(a_sick_successor_ends_an_election)
 {
-    (void)state;
     struct kit k;
     begin(&k, LEVEL_NOW);
     elect(&k);
@@ -84,9 +82,8 @@ static void a_sick_successor_ends_an_election(void **state)
     kit_deinit(&k);
 }
 
-static void a_move_ends_however_its_handover_does(void **state)
+TEST(a_move_ends_however_its_handover_does)
 {
-    (void)state;
     for (int way = 0; way <= HANDOVER_OVERDUE; way++) {
         struct kit k;
         begin(&k, LEVEL_NOW);
@@ -103,9 +100,8 @@ static void a_move_ends_however_its_handover_does(void **state)
     }
 }
 
-static void a_canceled_move_hands_back(void **state)
+TEST(a_canceled_move_hands_back)
 {
-    (void)state;
     struct kit k;
     begin(&k, LEVEL_NOW);
     MOVE(&k, 4, 5, 1);
@@ -144,9 +140,8 @@ static void expect_replaced_after(int64_t wait_ms, bool has_queue)
     kit_deinit(&k);
 }
 
-static void a_demoted_leader_has_only_a_short_time(void **state)
+TEST(a_demoted_leader_has_only_a_short_time)
 {
-    (void)state;
     struct kit k;
     struct overdue o = {0};
     struct controller_effects fx = {0};
@@ -164,16 +159,14 @@ static void a_demoted_leader_has_only_a_short_time(void **state)
     kit_deinit(&k);
 }
 
-static void the_controller_replaces_a_leader_that_never_tells(void **state)
+TEST(the_controller_replaces_a_leader_that_never_tells)
 {
-    (void)state;
     expect_replaced_after(OVERDUE_MS, false);
     expect_replaced_after(OVERDUE_MS + HANDOVER_MEMBERS_MS_MAX + HANDOVER_STORE_MS, true);
 }
 
-static void a_lower_level_changes_the_leader_at_once(void **state)
+TEST(a_lower_level_changes_the_leader_at_once)
 {
-    (void)state;
     struct kit k;
     begin(&k, LEVEL_HANDOVERS - 1);
     elect(&k);
@@ -181,18 +174,4 @@ static void a_lower_level_changes_the_leader_at_once(void **state)
     MOVE(&k, 3, 1);
     EXPECT(&k, 3, -1, 3, 1);
     kit_deinit(&k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_the_verdict_of_this_handover_elects),
-        cmocka_unit_test(a_sick_successor_ends_an_election),
-        cmocka_unit_test(a_move_ends_however_its_handover_does),
-        cmocka_unit_test(a_canceled_move_hands_back),
-        cmocka_unit_test(a_demoted_leader_has_only_a_short_time),
-        cmocka_unit_test(the_controller_replaces_a_leader_that_never_tells),
-        cmocka_unit_test(a_lower_level_changes_the_leader_at_once),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

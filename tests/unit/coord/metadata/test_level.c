@@ -26,9 +26,8 @@ static enum error_code join(struct kit *k, int32_t node_id, int64_t level)
     return KIT_RUN(k, register_broker, &r);
 }
 
-static void a_cluster_goes_up_when_every_broker_knows_the_level(void **state)
+TEST(a_cluster_goes_up_when_every_broker_knows_the_level)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     assert_int_equal(level_of(kit_image(&k)), LEVEL_FIRST);
@@ -44,9 +43,8 @@ static void a_cluster_goes_up_when_every_broker_knows_the_level(void **state)
     kit_deinit(&k);
 }
 
-static void a_broker_with_too_old_software_stays_out(void **state)
+TEST(a_broker_with_too_old_software_stays_out)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     struct form_cluster form = {.cluster_id = SLICE("c"), .level = 2};
@@ -59,9 +57,8 @@ static void a_broker_with_too_old_software_stays_out(void **state)
 }
 
 /* An unknown field would change what the command does on nodes that know the field. */
-static void a_command_with_an_unknown_field_is_refused(void **state)
+TEST(a_command_with_an_unknown_field_is_refused)
 {
-    (void)state;
     struct buffer bytes = {0};
     struct command out;
     struct arena arena;
@@ -75,24 +72,12 @@ static void a_command_with_an_unknown_field_is_refused(void **state)
     buffer_deinit(&bytes);
 }
 
-static void a_command_tells_its_level(void **state)
+TEST(a_command_tells_its_level)
 {
-    (void)state;
     struct buffer bytes = {0};
     command_encode_fence_broker(&bytes, &(struct broker_change){1, 2});
     assert_int_equal(command_level(buffer_slice(&bytes)), LEVEL_FIRST);
     assert_int_equal(command_level(SLICE("\x7d")), INT_MAX);
     assert_int_equal(command_level(SLICE("")), INT_MAX);
     buffer_deinit(&bytes);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_cluster_goes_up_when_every_broker_knows_the_level),
-        cmocka_unit_test(a_broker_with_too_old_software_stays_out),
-        cmocka_unit_test(a_command_with_an_unknown_field_is_refused),
-        cmocka_unit_test(a_command_tells_its_level),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

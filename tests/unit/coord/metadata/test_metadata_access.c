@@ -21,9 +21,8 @@ static bool has_user(const struct image *img, const char *user, int mechanism)
     return image_scram_credential(img, slice_from_text(user), mechanism, &c);
 }
 
-static void a_user_has_one_credential_for_each_mechanism(void **state)
+TEST(a_user_has_one_credential_for_each_mechanism)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_level(&k, LEVEL_NOW);
@@ -49,9 +48,8 @@ static void a_user_has_one_credential_for_each_mechanism(void **state)
     kit_deinit(&k);
 }
 
-static void credentials_change_all_or_none(void **state)
+TEST(credentials_change_all_or_none)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_level(&k, LEVEL_NOW);
@@ -67,9 +65,8 @@ static void credentials_change_all_or_none(void **state)
     kit_deinit(&k);
 }
 
-static void the_first_secret_stays(void **state)
+TEST(the_first_secret_stays)
 {
-    (void)state;
     struct kit k;
     int count;
     kit_init(&k);
@@ -88,9 +85,8 @@ static void the_first_secret_stays(void **state)
     kit_deinit(&k);
 }
 
-static void acls_are_a_sorted_set(void **state)
+TEST(acls_are_a_sorted_set)
 {
-    (void)state;
     struct kit k;
     int count;
     kit_init(&k);
@@ -122,9 +118,8 @@ static void acls_are_a_sorted_set(void **state)
     kit_deinit(&k);
 }
 
-static void a_cluster_forms_with_its_first_users_or_not_at_all(void **state)
+TEST(a_cluster_forms_with_its_first_users_or_not_at_all)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     struct image_user first = kit_user("admin", SCRAM_SHA_512, "one");
@@ -141,9 +136,8 @@ static void a_cluster_forms_with_its_first_users_or_not_at_all(void **state)
     kit_deinit(&k);
 }
 
-static void older_software_never_gets_these_commands(void **state)
+TEST(older_software_never_gets_these_commands)
 {
-    (void)state;
     struct buffer users = {0}, create = {0}, remove = {0};
     command_encode_alter_users(&users, &(struct alter_users){.secret = SLICE("")});
     command_encode_create_acls(&create, &(struct change_acls){0});
@@ -156,9 +150,8 @@ static void older_software_never_gets_these_commands(void **state)
     buffer_deinit(&remove);
 }
 
-static void one_user_cannot_use_up_the_tokens_of_all(void **state)
+TEST(one_user_cannot_use_up_the_tokens_of_all)
 {
-    (void)state;
     static char ids[10000][12];
     static struct image_token many[ARRAY_COUNT(ids)];
     struct create_token more = kit_token("more", "a", 0), other = kit_token("other", "b", 0);
@@ -176,18 +169,4 @@ static void one_user_cannot_use_up_the_tokens_of_all(void **state)
     assert_int_equal(KIT_RUN(&k, create_token, &other), ERR_NONE);
     assert_int_equal(KIT_RUN(&k, create_token, &later), ERR_NONE);
     kit_deinit(&k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_user_has_one_credential_for_each_mechanism),
-        cmocka_unit_test(credentials_change_all_or_none),
-        cmocka_unit_test(the_first_secret_stays),
-        cmocka_unit_test(acls_are_a_sorted_set),
-        cmocka_unit_test(one_user_cannot_use_up_the_tokens_of_all),
-        cmocka_unit_test(a_cluster_forms_with_its_first_users_or_not_at_all),
-        cmocka_unit_test(older_software_never_gets_these_commands),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

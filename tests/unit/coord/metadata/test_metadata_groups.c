@@ -16,9 +16,8 @@ static struct commit_offsets offsets_of(struct kit *k, struct slice group,
                                    .offsets_count = 1};
 }
 
-static void a_deposed_coordinator_is_refused(void **state)
+TEST(a_deposed_coordinator_is_refused)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 2);
@@ -58,9 +57,8 @@ static struct complete_txn ending_txn(struct kit *k, const struct command_txn_pr
 }
 
 /* The coordinator of a transactional id dies, and the commands that it sent arrive late. */
-static void a_deposed_coordinator_begins_fills_and_ends_no_transaction(void **state)
+TEST(a_deposed_coordinator_begins_fills_and_ends_no_transaction)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_level(&k, LEVEL_TXN_SLOTS);
@@ -89,9 +87,8 @@ static void a_deposed_coordinator_begins_fills_and_ends_no_transaction(void **st
 
 /* The late command is about an earlier transaction. By another node's clock, that one began at the
  * same time as the current one. */
-static void a_deposed_coordinator_completes_no_transaction(void **state)
+TEST(a_deposed_coordinator_completes_no_transaction)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 2);
@@ -114,9 +111,8 @@ static void a_deposed_coordinator_completes_no_transaction(void **state)
     kit_deinit(&k);
 }
 
-static void groups_are_put_and_deleted(void **state)
+TEST(groups_are_put_and_deleted)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 1);
@@ -138,9 +134,8 @@ static void groups_are_put_and_deleted(void **state)
 }
 
 /* kafkajs commits -2 for "from the beginning". */
-static void an_offset_below_zero_is_one_for_newer_software(void **state)
+TEST(an_offset_below_zero_is_one_for_newer_software)
 {
-    (void)state;
     for (int64_t level = LEVEL_FIRST; level <= LEVEL_NOW; level++) {
         struct kit k;
         kit_init(&k);
@@ -158,9 +153,8 @@ static void an_offset_below_zero_is_one_for_newer_software(void **state)
     }
 }
 
-static void offset_commits_leave_the_image_alone(void **state)
+TEST(offset_commits_leave_the_image_alone)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 1);
@@ -174,9 +168,8 @@ static void offset_commits_leave_the_image_alone(void **state)
     kit_deinit(&k);
 }
 
-static void an_image_shares_what_did_not_change(void **state)
+TEST(an_image_shares_what_did_not_change)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 2);
@@ -196,9 +189,8 @@ static void an_image_shares_what_did_not_change(void **state)
     kit_deinit(&k);
 }
 
-static void producer_ids_come_in_blocks_and_never_twice(void **state)
+TEST(producer_ids_come_in_blocks_and_never_twice)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     struct allocate_producer_ids c = {1};
@@ -225,9 +217,8 @@ static void allocate(struct kit *k, int32_t life, int64_t sequence)
     allocate_behind(k, life, sequence, 0);
 }
 
-static void overlapping_batches_are_applied_once_and_in_their_order(void **state)
+TEST(overlapping_batches_are_applied_once_and_in_their_order)
 {
-    (void)state;
     static const struct {
         int sequence, ahead, err, block;
     } STEPS[] = {{2, 1, COMMAND_TOO_EARLY, 0},  {1, 0, ERR_NONE, 0}, {3, 2, COMMAND_TOO_EARLY, 0},
@@ -246,9 +237,8 @@ static void overlapping_batches_are_applied_once_and_in_their_order(void **state
     kit_deinit(&k);
 }
 
-static void a_repeated_batch_answers_what_it_answered(void **state)
+TEST(a_repeated_batch_answers_what_it_answered)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     allocate(&k, 1, 5);
@@ -278,9 +268,8 @@ static void a_repeated_batch_answers_what_it_answered(void **state)
     kit_deinit(&k);
 }
 
-static void a_cluster_is_formed_once(void **state)
+TEST(a_cluster_is_formed_once)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     struct image_config config = {SLICE("min.insync.replicas"), SLICE("2")};
@@ -317,9 +306,8 @@ static struct metadata *reloaded(struct kit *k, struct slice stream)
     return m;
 }
 
-static void a_state_rebuilt_from_rows_is_the_same(void **state)
+TEST(a_state_rebuilt_from_rows_is_the_same)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     struct form_cluster form = {SLICE("id"), 1, NULL, 0, LEVEL_NOW};
@@ -336,23 +324,4 @@ static void a_state_rebuilt_from_rows_is_the_same(void **state)
     assert_int_equal(metadata_digest(m), metadata_digest(k.m));
     metadata_free(m);
     kit_deinit(&k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_deposed_coordinator_is_refused),
-        cmocka_unit_test(a_deposed_coordinator_begins_fills_and_ends_no_transaction),
-        cmocka_unit_test(a_deposed_coordinator_completes_no_transaction),
-        cmocka_unit_test(groups_are_put_and_deleted),
-        cmocka_unit_test(an_offset_below_zero_is_one_for_newer_software),
-        cmocka_unit_test(offset_commits_leave_the_image_alone),
-        cmocka_unit_test(an_image_shares_what_did_not_change),
-        cmocka_unit_test(producer_ids_come_in_blocks_and_never_twice),
-        cmocka_unit_test(overlapping_batches_are_applied_once_and_in_their_order),
-        cmocka_unit_test(a_repeated_batch_answers_what_it_answered),
-        cmocka_unit_test(a_cluster_is_formed_once),
-        cmocka_unit_test(a_state_rebuilt_from_rows_is_the_same),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

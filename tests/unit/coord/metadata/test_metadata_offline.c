@@ -33,9 +33,8 @@ static void begin(struct kit *k, const char *min_isr)
     assert_int_equal(kit_topic_on(k, "t", min_isr, IDS(1, 2, 3), 3), ERR_NONE);
 }
 
-static void another_in_sync_leads_when_the_leader_lost_its_disk(void **unused)
+TEST(another_in_sync_leads_when_the_leader_lost_its_disk)
 {
-    (void)unused;
     struct kit k;
     begin(&k, "2");
     int32_t epoch = partition(&k)->leader_epoch;
@@ -49,9 +48,8 @@ static void another_in_sync_leads_when_the_leader_lost_its_disk(void **unused)
     kit_deinit(&k);
 }
 
-static void it_is_not_eligible_below_the_minimum(void **unused)
+TEST(it_is_not_eligible_below_the_minimum)
 {
-    (void)unused;
     struct kit k;
     begin(&k, "2");
     assert_int_equal(failed(&k, 1, 0), ERR_NONE);
@@ -62,9 +60,8 @@ static void it_is_not_eligible_below_the_minimum(void **unused)
     kit_deinit(&k);
 }
 
-static void a_damaged_one_leaves_while_another_is_in_sync(void **unused)
+TEST(a_damaged_one_leaves_while_another_is_in_sync)
 {
-    (void)unused;
     struct kit k;
     begin(&k, "1");
     int32_t epoch = partition(&k)->leader_epoch;
@@ -81,9 +78,8 @@ static void a_damaged_one_leaves_while_another_is_in_sync(void **unused)
     kit_deinit(&k);
 }
 
-static void the_last_in_sync_stays_without_leading(void **unused)
+TEST(the_last_in_sync_stays_without_leading)
 {
-    (void)unused;
     struct kit k;
     begin(&k, "1");
     for (int32_t id = 1; id <= 3; id++)
@@ -99,9 +95,8 @@ static void the_last_in_sync_stays_without_leading(void **unused)
 }
 
 /* A failed replica is not elected again just because it was the last leader. */
-static void who_failed_is_not_remembered_as_the_last_leader(void **unused)
+TEST(who_failed_is_not_remembered_as_the_last_leader)
 {
-    (void)unused;
     struct kit k;
     kit_init(&k);
     kit_level(&k, LEVEL_LAST_KNOWN_LEADER);
@@ -116,9 +111,8 @@ static void who_failed_is_not_remembered_as_the_last_leader(void **unused)
     kit_deinit(&k);
 }
 
-static void an_unclean_election_takes_another_than_the_one_that_failed(void **unused)
+TEST(an_unclean_election_takes_another_than_the_one_that_failed)
 {
-    (void)unused;
     struct kit k;
     begin(&k, "1");
     assert_int_equal(failed(&k, 2, 0), ERR_NONE);
@@ -180,9 +174,8 @@ static void lose_power(struct kit *k)
     assert_ids(partition(k)->isr, partition(k)->isr_count, 2);
 }
 
-static void the_last_in_sync_leads_when_the_last_leader_cannot(void **unused)
+TEST(the_last_in_sync_leads_when_the_last_leader_cannot)
 {
-    (void)unused;
     for (int early = 0; early < 2; early++) {
         struct kit k;
         lose_power(&k);
@@ -199,9 +192,8 @@ static void the_last_in_sync_leads_when_the_last_leader_cannot(void **unused)
     }
 }
 
-static void the_last_in_sync_waits_for_the_last_leader(void **unused)
+TEST(the_last_in_sync_waits_for_the_last_leader)
 {
-    (void)unused;
     for (int crash = 0; crash < 2; crash++) {
         struct kit k;
         lose_power(&k);
@@ -220,9 +212,8 @@ static void the_last_in_sync_waits_for_the_last_leader(void **unused)
 }
 
 /* A manual election makes the replica the leader at once. It has all committed records. */
-static void a_replica_that_waits_may_be_elected_by_hand(void **unused)
+TEST(a_replica_that_waits_may_be_elected_by_hand)
 {
-    (void)unused;
     struct kit k;
     lose_power(&k);
     assert_int_equal(KIT_FENCE(&k, 1), ERR_NONE);
@@ -237,9 +228,8 @@ static void a_replica_that_waits_may_be_elected_by_hand(void **unused)
 
 /* The last leader comes up first and leads. When its ISR is large enough again, the ELR is
  * cleared. */
-static void the_last_leader_takes_over_with_the_last_in_sync_beside_it(void **unused)
+TEST(the_last_leader_takes_over_with_the_last_in_sync_beside_it)
 {
-    (void)unused;
     struct kit k;
     lose_power(&k);
     assert_int_equal(kit_register(&k, 2, 2, -1, NULL), ERR_NONE);
@@ -266,9 +256,8 @@ static void the_last_in_sync_fails(struct kit *k)
     assert_ids(partition(k)->offline, partition(k)->offline_count, 2, 1);
 }
 
-static void an_unclean_election_by_hand_passes_over_failed_replicas(void **unused)
+TEST(an_unclean_election_by_hand_passes_over_failed_replicas)
 {
-    (void)unused;
     struct kit k;
     the_last_in_sync_fails(&k);
     assert_int_equal(elect_uncleanly(&k), ERR_NONE);
@@ -281,9 +270,8 @@ static void an_unclean_election_by_hand_passes_over_failed_replicas(void **unuse
 }
 
 /* The failed replica is not elected again each time another broker is fenced or unfenced. */
-static void a_failed_replica_does_not_lead_before_its_broker_registers_again(void **unused)
+TEST(a_failed_replica_does_not_lead_before_its_broker_registers_again)
 {
-    (void)unused;
     struct kit k;
     the_last_in_sync_fails(&k);
     int32_t epoch = partition(&k)->partition_epoch;
@@ -302,9 +290,8 @@ static void a_failed_replica_does_not_lead_before_its_broker_registers_again(voi
 }
 
 /* A replica outside the ISR is marked offline, too, so that clients learn of it. */
-static void a_failed_replica_joins_no_isr_before_it_works_again(void **unused)
+TEST(a_failed_replica_joins_no_isr_before_it_works_again)
 {
-    (void)unused;
     struct kit k;
     begin_today(&k, "1");
     assert_int_equal(kit_isr(&k, "t", IDS(1, 3), 2), ERR_NONE);
@@ -321,33 +308,11 @@ static void a_failed_replica_joins_no_isr_before_it_works_again(void **unused)
     kit_deinit(&k);
 }
 
-static void a_report_of_an_earlier_life_is_refused(void **unused)
+TEST(a_report_of_an_earlier_life_is_refused)
 {
-    (void)unused;
     struct kit k;
     begin(&k, "2");
     assert_int_equal(failed(&k, 1, -1), ERR_STALE_BROKER_EPOCH);
     assert_int_equal(partition(&k)->leader, 1);
     kit_deinit(&k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(another_in_sync_leads_when_the_leader_lost_its_disk),
-        cmocka_unit_test(it_is_not_eligible_below_the_minimum),
-        cmocka_unit_test(a_damaged_one_leaves_while_another_is_in_sync),
-        cmocka_unit_test(the_last_in_sync_stays_without_leading),
-        cmocka_unit_test(who_failed_is_not_remembered_as_the_last_leader),
-        cmocka_unit_test(an_unclean_election_takes_another_than_the_one_that_failed),
-        cmocka_unit_test(the_last_in_sync_leads_when_the_last_leader_cannot),
-        cmocka_unit_test(the_last_in_sync_waits_for_the_last_leader),
-        cmocka_unit_test(a_replica_that_waits_may_be_elected_by_hand),
-        cmocka_unit_test(the_last_leader_takes_over_with_the_last_in_sync_beside_it),
-        cmocka_unit_test(an_unclean_election_by_hand_passes_over_failed_replicas),
-        cmocka_unit_test(a_failed_replica_does_not_lead_before_its_broker_registers_again),
-        cmocka_unit_test(a_failed_replica_joins_no_isr_before_it_works_again),
-        cmocka_unit_test(a_report_of_an_earlier_life_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,8 @@
 /* Leader, ISR and eligible leader replicas (ELR) when brokers come and go. */
 #include "metadata_kit.h"
 
-static void fencing_the_leader_elects_the_first_in_sync(void **state)
+TEST(fencing_the_leader_elects_the_first_in_sync)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 3);
@@ -30,9 +29,8 @@ static void fencing_the_leader_elects_the_first_in_sync(void **state)
     kit_deinit(&k);
 }
 
-static void the_minimum_of_a_new_cluster_counts_for_topics_without_their_own(void **state)
+TEST(the_minimum_of_a_new_cluster_counts_for_topics_without_their_own)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     struct image_config config = {SLICE("min.insync.replicas"), SLICE("2")};
@@ -49,9 +47,8 @@ static void the_minimum_of_a_new_cluster_counts_for_topics_without_their_own(voi
     kit_deinit(&k);
 }
 
-static void the_last_member_stays_in_sync_without_a_leader(void **state)
+TEST(the_last_member_stays_in_sync_without_a_leader)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 2);
@@ -71,9 +68,8 @@ static void the_last_member_stays_in_sync_without_a_leader(void **state)
 }
 
 /* C07: followers die one by one, then the leader dies uncleanly. An eligible replica leads. */
-static void an_eligible_replica_leads_after_the_last_leader_lost_its_tail(void **state)
+TEST(an_eligible_replica_leads_after_the_last_leader_lost_its_tail)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 3);
@@ -101,9 +97,8 @@ static void an_eligible_replica_leads_after_the_last_leader_lost_its_tail(void *
 
 /* All brokers lose power, in a cluster that does not remember last leaders yet. The last candidate
  * is never dropped, and it leads without an unclean election. */
-static void after_unclean_restarts_of_all_the_last_candidate_leads(void **state)
+TEST(after_unclean_restarts_of_all_the_last_candidate_leads)
 {
-    (void)state;
     for (int min_isr = 1; min_isr <= 2; min_isr++) {
         struct kit k;
         int32_t last = min_isr == 1 ? 1 : 2; /* 1: the last leader; 2: the eligible replica */
@@ -172,26 +167,22 @@ static void all_restart_uncleanly(int level, enum last_leader last, int32_t righ
     kit_deinit(&k);
 }
 
-static void after_unclean_restarts_of_all_the_last_leader_leads_again(void **state)
+TEST(after_unclean_restarts_of_all_the_last_leader_leads_again)
 {
-    (void)state;
     for (int level = LEVEL_LAST_KNOWN_LEADER; level < LEVEL_LOGS_COMPARED; level++)
         all_restart_uncleanly(level, LAST_RETURNS, 1);
 }
 
-static void a_last_leader_that_lost_its_disk_or_is_gone_gives_way_to_the_last_candidate(
-    void **state)
+TEST(a_last_leader_that_lost_its_disk_or_is_gone_gives_way_to_the_last_candidate)
 {
-    (void)state;
     for (int level = LEVEL_LAST_KNOWN_LEADER; level < LEVEL_LOGS_COMPARED; level++) {
         all_restart_uncleanly(level, LAST_HAS_A_NEW_DISK, 2);
         all_restart_uncleanly(level, LAST_IS_UNREGISTERED, 2);
     }
 }
 
-static void a_clean_restart_keeps_eligibility(void **state)
+TEST(a_clean_restart_keeps_eligibility)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 2);
@@ -210,9 +201,8 @@ static void a_clean_restart_keeps_eligibility(void **state)
     kit_deinit(&k);
 }
 
-static void enough_members_in_sync_forget_the_eligible(void **state)
+TEST(enough_members_in_sync_forget_the_eligible)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 3);
@@ -227,9 +217,8 @@ static void enough_members_in_sync_forget_the_eligible(void **state)
     kit_deinit(&k);
 }
 
-static void controlled_shutdown_hands_over_what_it_can(void **state)
+TEST(controlled_shutdown_hands_over_what_it_can)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 2);
@@ -247,9 +236,8 @@ static void controlled_shutdown_hands_over_what_it_can(void **state)
     kit_deinit(&k);
 }
 
-static void alter_partition_compares_before_it_sets(void **state)
+TEST(alter_partition_compares_before_it_sets)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 3);
@@ -288,9 +276,8 @@ static void alter_partition_compares_before_it_sets(void **state)
     kit_deinit(&k);
 }
 
-static void preferred_leaders_come_back_on_demand(void **state)
+TEST(preferred_leaders_come_back_on_demand)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 2);
@@ -312,9 +299,8 @@ static void preferred_leaders_come_back_on_demand(void **state)
     kit_deinit(&k);
 }
 
-static void unclean_election_only_where_allowed(void **state)
+TEST(unclean_election_only_where_allowed)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 2);
@@ -338,9 +324,8 @@ static void unclean_election_only_where_allowed(void **state)
 
 /* A node that stopped cleanly keeps its place, even if a registration from one of its dead former
  * processes arrives late. */
-static void a_late_registration_of_a_former_process_is_refused(void **state)
+TEST(a_late_registration_of_a_former_process_is_refused)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     struct form_cluster form = {.cluster_id = SLICE("c"), .level = LEVEL_FORMER_EPOCH};
@@ -362,9 +347,8 @@ static void a_late_registration_of_a_former_process_is_refused(void **state)
     kit_deinit(&k);
 }
 
-static void a_live_incarnation_guards_its_id(void **state)
+TEST(a_live_incarnation_guards_its_id)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 1);
@@ -380,9 +364,8 @@ static void a_live_incarnation_guards_its_id(void **state)
     kit_deinit(&k);
 }
 
-static void slots_are_shared_evenly_and_move_as_little_as_possible(void **state)
+TEST(slots_are_shared_evenly_and_move_as_little_as_possible)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 2);
@@ -408,28 +391,4 @@ static void slots_are_shared_evenly_and_move_as_little_as_possible(void **state)
     FOR_EACH (slot, kit_image(&k)->slots, COORDINATOR_SLOTS)
         assert_int_equal(slot->node_id, 2);
     kit_deinit(&k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(fencing_the_leader_elects_the_first_in_sync),
-        cmocka_unit_test(the_minimum_of_a_new_cluster_counts_for_topics_without_their_own),
-        cmocka_unit_test(the_last_member_stays_in_sync_without_a_leader),
-        cmocka_unit_test(an_eligible_replica_leads_after_the_last_leader_lost_its_tail),
-        cmocka_unit_test(after_unclean_restarts_of_all_the_last_candidate_leads),
-        cmocka_unit_test(after_unclean_restarts_of_all_the_last_leader_leads_again),
-        cmocka_unit_test(
-            a_last_leader_that_lost_its_disk_or_is_gone_gives_way_to_the_last_candidate),
-        cmocka_unit_test(a_clean_restart_keeps_eligibility),
-        cmocka_unit_test(enough_members_in_sync_forget_the_eligible),
-        cmocka_unit_test(controlled_shutdown_hands_over_what_it_can),
-        cmocka_unit_test(alter_partition_compares_before_it_sets),
-        cmocka_unit_test(preferred_leaders_come_back_on_demand),
-        cmocka_unit_test(unclean_election_only_where_allowed),
-        cmocka_unit_test(a_late_registration_of_a_former_process_is_refused),
-        cmocka_unit_test(a_live_incarnation_guards_its_id),
-        cmocka_unit_test(slots_are_shared_evenly_and_move_as_little_as_possible),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -435,17 +435,8 @@ static void run_seed(uint64_t seed)
     kit_deinit(&w.b);
 }
 
-static void random_commands_keep_the_rules(void **state)
+TEST(random_commands_keep_the_rules)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++)
         run_seed(seed);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(random_commands_keep_the_rules),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -23,9 +23,8 @@ static void begin(struct kit *k, int32_t brokers)
     assert_int_equal(kit_topic_on(k, "t", "1", IDS(1, 2), 2), ERR_NONE);
 }
 
-static void a_move_ends_when_all_that_are_added_are_in_sync(void **state)
+TEST(a_move_ends_when_all_that_are_added_are_in_sync)
 {
-    (void)state;
     struct kit k;
     begin(&k, 4);
     assert_int_equal(reassign(&k, IDS(3, 4), 2, false), ERR_NONE);
@@ -49,9 +48,8 @@ static void a_move_ends_when_all_that_are_added_are_in_sync(void **state)
     kit_deinit(&k);
 }
 
-static void a_new_order_or_fewer_replicas_need_no_copying(void **state)
+TEST(a_new_order_or_fewer_replicas_need_no_copying)
 {
-    (void)state;
     struct kit k;
     begin(&k, 2);
     assert_int_equal(reassign(&k, IDS(2, 1), 2, false), ERR_NONE);
@@ -67,9 +65,8 @@ static void a_new_order_or_fewer_replicas_need_no_copying(void **state)
     kit_deinit(&k);
 }
 
-static void cancelling_goes_back(void **state)
+TEST(cancelling_goes_back)
 {
-    (void)state;
     struct kit k;
     begin(&k, 4);
     assert_int_equal(reassign(&k, NULL, -1, false), ERR_NO_REASSIGNMENT_IN_PROGRESS);
@@ -85,9 +82,8 @@ static void cancelling_goes_back(void **state)
 }
 
 /* Only an added replica is in sync, so the old replicas cannot take over without losing records. */
-static void a_move_is_not_cancelled_onto_replicas_out_of_sync(void **state)
+TEST(a_move_is_not_cancelled_onto_replicas_out_of_sync)
 {
-    (void)state;
     struct kit k;
     begin(&k, 4);
     assert_int_equal(reassign(&k, IDS(3, 4), 2, false), ERR_NONE);
@@ -97,9 +93,8 @@ static void a_move_is_not_cancelled_onto_replicas_out_of_sync(void **state)
     kit_deinit(&k);
 }
 
-static void wrong_targets_are_refused(void **state)
+TEST(wrong_targets_are_refused)
 {
-    (void)state;
     struct kit k;
     begin(&k, 3);
     assert_int_equal(reassign(&k, IDS(1, 9), 2, true), ERR_INVALID_REPLICA_ASSIGNMENT);
@@ -113,9 +108,8 @@ static void wrong_targets_are_refused(void **state)
     kit_deinit(&k);
 }
 
-static void another_target_replaces_the_first(void **state)
+TEST(another_target_replaces_the_first)
 {
-    (void)state;
     struct kit k;
     begin(&k, 4);
     assert_int_equal(reassign(&k, IDS(1, 3), 2, false), ERR_NONE);
@@ -132,9 +126,8 @@ static void another_target_replaces_the_first(void **state)
 
 /* Broker 3 is not a new replica in the second move, but it has no records yet. Broker 2 has all
  * records, so it must stay until 3 is in sync. */
-static void a_move_that_replaces_another_waits_for_its_replicas(void **state)
+TEST(a_move_that_replaces_another_waits_for_its_replicas)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     struct form_cluster form = {.cluster_id = SLICE("c"), .level = LEVEL_WHOLE_MOVES};
@@ -165,9 +158,8 @@ static enum error_code set(struct kit *k, int8_t kind, const char *name, struct 
     return err == ERR_NONE ? KIT_RUN(k, alter_resource, &c) : err;
 }
 
-static void resources_keep_what_is_set_on_them(void **state)
+TEST(resources_keep_what_is_set_on_them)
 {
-    (void)state;
     struct kit k;
     begin(&k, 2);
     assert_null(kit_image(&k)->resources);
@@ -203,9 +195,8 @@ static void resources_keep_what_is_set_on_them(void **state)
     kit_deinit(&k);
 }
 
-static void a_held_image_keeps_its_resources(void **state)
+TEST(a_held_image_keeps_its_resources)
 {
-    (void)state;
     struct kit k;
     begin(&k, 2);
     assert_int_equal(set(&k, RESOURCE_QUOTA, "g", SLICE("a"), SLICE("1")), ERR_NONE);
@@ -217,20 +208,4 @@ static void a_held_image_keeps_its_resources(void **state)
         image_resource_config(kit_image(&k), RESOURCE_QUOTA, SLICE("g"), SLICE("a")), "2"));
     image_unref(held);
     kit_deinit(&k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_move_ends_when_all_that_are_added_are_in_sync),
-        cmocka_unit_test(a_new_order_or_fewer_replicas_need_no_copying),
-        cmocka_unit_test(cancelling_goes_back),
-        cmocka_unit_test(a_move_is_not_cancelled_onto_replicas_out_of_sync),
-        cmocka_unit_test(wrong_targets_are_refused),
-        cmocka_unit_test(another_target_replaces_the_first),
-        cmocka_unit_test(a_move_that_replaces_another_waits_for_its_replicas),
-        cmocka_unit_test(resources_keep_what_is_set_on_them),
-        cmocka_unit_test(a_held_image_keeps_its_resources),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,9 +12,8 @@ static struct create_topic topic(const char *name)
                                  .replication_factor = 1};
 }
 
-static void names_follow_the_rules(void **state)
+TEST(names_follow_the_rules)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 1);
@@ -38,9 +37,8 @@ static void names_follow_the_rules(void **state)
     kit_deinit(&k);
 }
 
-static void counts_are_checked_and_minus_one_is_the_default(void **state)
+TEST(counts_are_checked_and_minus_one_is_the_default)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     assert_int_equal(kit_topic(&k, "t", 1, 1), ERR_INVALID_REPLICATION_FACTOR); /* no broker */
@@ -64,9 +62,8 @@ static void counts_are_checked_and_minus_one_is_the_default(void **state)
 }
 
 /* C68: with one of three nodes down, topics with three replicas can still be made. */
-static void a_fenced_broker_gets_replicas_but_no_leadership(void **state)
+TEST(a_fenced_broker_gets_replicas_but_no_leadership)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 3);
@@ -84,9 +81,8 @@ static void a_fenced_broker_gets_replicas_but_no_leadership(void **state)
     kit_deinit(&k);
 }
 
-static void manual_assignments_are_taken_or_refused(void **state)
+TEST(manual_assignments_are_taken_or_refused)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 3);
@@ -114,9 +110,8 @@ static void manual_assignments_are_taken_or_refused(void **state)
     kit_deinit(&k);
 }
 
-static void placement_is_even_over_brokers_and_racks(void **state)
+TEST(placement_is_even_over_brokers_and_racks)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     const char *racks[] = {"a", "a", "b", "b", "c", "c"};
@@ -150,9 +145,8 @@ static void placement_is_even_over_brokers_and_racks(void **state)
     kit_deinit(&k);
 }
 
-static void partitions_are_added_but_never_taken(void **state)
+TEST(partitions_are_added_but_never_taken)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 3);
@@ -174,9 +168,8 @@ static void partitions_are_added_but_never_taken(void **state)
     kit_deinit(&k);
 }
 
-static void a_topic_made_anew_has_another_id(void **state)
+TEST(a_topic_made_anew_has_another_id)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 1);
@@ -211,9 +204,8 @@ static void assert_setting(struct kit *k, const char *name, const char *value)
     assert_true(value == NULL ? slice_is_null(now) : slice_equals_text(now, value));
 }
 
-static void settings_are_set_deleted_appended_and_subtracted(void **state)
+TEST(settings_are_set_deleted_appended_and_subtracted)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 1);
@@ -255,9 +247,8 @@ static struct slice static_hours(void *arg, const char *name)
     return strcmp(name, "log.retention.hours") == 0 ? SLICE("2") : SLICE_NULL;
 }
 
-static void a_value_comes_from_the_nearest_layer(void **state)
+TEST(a_value_comes_from_the_nearest_layer)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 1);
@@ -291,9 +282,8 @@ static void a_value_comes_from_the_nearest_layer(void **state)
     kit_deinit(&k);
 }
 
-static void settings_that_only_newer_software_knows_are_kept(void **state)
+TEST(settings_that_only_newer_software_knows_are_kept)
 {
-    (void)state;
     struct kit k;
     kit_init(&k);
     kit_brokers(&k, 1);
@@ -307,9 +297,8 @@ static void settings_that_only_newer_software_knows_are_kept(void **state)
     kit_deinit(&k);
 }
 
-static void the_table_is_sorted_and_its_defaults_are_right(void **state)
+TEST(the_table_is_sorted_and_its_defaults_are_right)
 {
-    (void)state;
     char reason[200];
     int kafkas = 0;
     for (int i = 0; i < topic_configs_count; i++) {
@@ -331,22 +320,4 @@ static void the_table_is_sorted_and_its_defaults_are_right(void **state)
     const struct topic_config *ratio = topic_config_find(SLICE("min.cleanable.dirty.ratio"));
     assert_int_equal(topic_config_check(ratio, SLICE("1.5"), reason), ERR_INVALID_CONFIG);
     assert_int_equal(topic_config_check(ratio, SLICE("nan"), reason), ERR_INVALID_CONFIG);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(names_follow_the_rules),
-        cmocka_unit_test(counts_are_checked_and_minus_one_is_the_default),
-        cmocka_unit_test(a_fenced_broker_gets_replicas_but_no_leadership),
-        cmocka_unit_test(manual_assignments_are_taken_or_refused),
-        cmocka_unit_test(placement_is_even_over_brokers_and_racks),
-        cmocka_unit_test(partitions_are_added_but_never_taken),
-        cmocka_unit_test(a_topic_made_anew_has_another_id),
-        cmocka_unit_test(settings_are_set_deleted_appended_and_subtracted),
-        cmocka_unit_test(a_value_comes_from_the_nearest_layer),
-        cmocka_unit_test(settings_that_only_newer_software_knows_are_kept),
-        cmocka_unit_test(the_table_is_sorted_and_its_defaults_are_right),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -21,9 +21,8 @@ static void expect(struct kit *k, const char *wanted)
     buffer_deinit(&text);
 }
 
-static void any_eligible_one_brings_it_back(void **unused)
+TEST(any_eligible_one_brings_it_back)
 {
-    (void)unused;
     struct kit k;
     begin(&k, "3");
     assert_int_equal(KIT_FENCE(&k, 3), ERR_NONE);
@@ -38,9 +37,8 @@ static void any_eligible_one_brings_it_back(void **unused)
     kit_deinit(&k);
 }
 
-static void the_last_in_sync_or_an_unclean_election(void **unused)
+TEST(the_last_in_sync_or_an_unclean_election)
 {
-    (void)unused;
     struct kit k;
     begin(&k, "1");
     assert_int_equal(KIT_FENCE(&k, 3), ERR_NONE);
@@ -72,9 +70,8 @@ static int reports_made(struct kit *k, int32_t node_id, bool works)
 }
 
 /* This also holds at earlier levels, where the metadata cannot record that a replica is offline. */
-static void a_failed_replica_is_reported_once(void **unused)
+TEST(a_failed_replica_is_reported_once)
 {
-    (void)unused;
     for (int level = LEVEL_FIRST; level <= LEVEL_NOW; level++) {
         struct kit k;
         kit_init(&k);
@@ -93,9 +90,8 @@ static void a_failed_replica_is_reported_once(void **unused)
     }
 }
 
-static void a_replica_that_works_again_is_reported_once(void **unused)
+TEST(a_replica_that_works_again_is_reported_once)
 {
-    (void)unused;
     struct kit k;
     kit_init(&k);
     kit_level(&k, LEVEL_OFFLINE_REPLICAS);
@@ -105,15 +101,4 @@ static void a_replica_that_works_again_is_reported_once(void **unused)
     assert_int_equal(reports_made(&k, 1, true), 1);
     assert_int_equal(kit_partition(&k, "t", 0)->offline_count, 0);
     kit_deinit(&k);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(any_eligible_one_brings_it_back),
-        cmocka_unit_test(the_last_in_sync_or_an_unclean_election),
-        cmocka_unit_test(a_failed_replica_is_reported_once),
-        cmocka_unit_test(a_replica_that_works_again_is_reported_once),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

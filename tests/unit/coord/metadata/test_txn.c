@@ -1,13 +1,8 @@
 /* One transactional id: epochs, fencing, repeats, timeouts. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
 #include <errno.h>
 
 #include "coord/metadata/txn.h"
+#include "tests/unit/unit.h"
 
 static int64_t next_id;
 static struct txn_ids ids;
@@ -49,9 +44,8 @@ static void add(struct txn *t, int32_t partition)
     txn_add_partition(t, (struct txn_partition){{{1}}, partition});
 }
 
-static void former_producer_that_wants_another_epoch_ends_nothing_of_its_heir(void **state)
+TEST(former_producer_that_wants_another_epoch_ends_nothing_of_its_heir)
 {
-    (void)state;
     struct txn *t = fresh();
     init(t, -1, -1);
     assert_int_equal(init(t, -1, -1).epoch, 1);
@@ -62,9 +56,8 @@ static void former_producer_that_wants_another_epoch_ends_nothing_of_its_heir(vo
     txn_free(t);
 }
 
-static void new_producer_gets_epoch_zero_and_the_next_one_fences_it(void **state)
+TEST(new_producer_gets_epoch_zero_and_the_next_one_fences_it)
 {
-    (void)state;
     struct txn *t = fresh();
     struct txn_answer out = init(t, -1, -1);
     assert_true(out.changed);
@@ -79,9 +72,8 @@ static void new_producer_gets_epoch_zero_and_the_next_one_fences_it(void **state
     txn_free(t);
 }
 
-static void init_aborts_what_is_open_and_asks_to_come_again(void **state)
+TEST(init_aborts_what_is_open_and_asks_to_come_again)
 {
-    (void)state;
     struct txn *t = fresh();
     init(t, -1, -1);
     add(t, 0);
@@ -101,9 +93,8 @@ static void init_aborts_what_is_open_and_asks_to_come_again(void **state)
     txn_free(t);
 }
 
-static void who_wants_another_epoch_in_its_own_transaction_gets_the_next_one(void **state)
+TEST(who_wants_another_epoch_in_its_own_transaction_gets_the_next_one)
 {
-    (void)state;
     static const int16_t epochs[] = {0, INT16_MAX - 1};
     for (int i = 0; i < 2; i++) {
         struct txn *t = fresh();
@@ -124,9 +115,8 @@ static void who_wants_another_epoch_in_its_own_transaction_gets_the_next_one(voi
     }
 }
 
-static void producer_that_continues_is_known_by_its_epoch(void **state)
+TEST(producer_that_continues_is_known_by_its_epoch)
 {
-    (void)state;
     struct txn *t = fresh();
     init(t, -1, -1);
     struct txn_answer out = init(t, 1000, 0);
@@ -140,9 +130,8 @@ static void producer_that_continues_is_known_by_its_epoch(void **state)
     txn_free(t);
 }
 
-static void version_one_keeps_the_epoch_over_a_transaction(void **state)
+TEST(version_one_keeps_the_epoch_over_a_transaction)
 {
-    (void)state;
     struct txn *t = fresh();
     init(t, -1, -1);
     assert_int_equal(end(t, 1000, 0, true, 1).error_code, ERR_INVALID_TXN_STATE);
@@ -162,9 +151,8 @@ static void version_one_keeps_the_epoch_over_a_transaction(void **state)
     txn_free(t);
 }
 
-static void version_two_raises_the_epoch_and_late_ends_change_nothing(void **state)
+TEST(version_two_raises_the_epoch_and_late_ends_change_nothing)
 {
-    (void)state;
     struct txn *t = fresh();
     init(t, -1, -1);
     add(t, 3);
@@ -190,9 +178,8 @@ static void version_two_raises_the_epoch_and_late_ends_change_nothing(void **sta
     txn_free(t);
 }
 
-static void epochs_that_are_used_up_bring_a_new_producer_id(void **state)
+TEST(epochs_that_are_used_up_bring_a_new_producer_id)
 {
-    (void)state;
     struct txn *t = fresh();
     init(t, -1, -1);
     t->epoch = INT16_MAX - 1;
@@ -230,9 +217,8 @@ static struct txn *with_epoch(int16_t epoch)
     return t;
 }
 
-static void after_a_timeout_of_the_last_epoch_the_next_id_ends_it_again(void **state)
+TEST(after_a_timeout_of_the_last_epoch_the_next_id_ends_it_again)
 {
-    (void)state;
     struct txn *t = with_epoch(INT16_MAX - 1);
     assert_int_equal(time_out(t).error_code, ERR_NONE);
     assert_int_equal(txn_marker(t).epoch, INT16_MAX);
@@ -250,9 +236,8 @@ static void after_a_timeout_of_the_last_epoch_the_next_id_ends_it_again(void **s
     txn_free(t);
 }
 
-static void after_a_timeout_of_the_last_epoch_the_producer_goes_on_with_the_next_id(void **state)
+TEST(after_a_timeout_of_the_last_epoch_the_producer_goes_on_with_the_next_id)
 {
-    (void)state;
     struct txn *t = with_epoch(INT16_MAX - 1);
     time_out(t);
     complete(t, 1000, INT16_MAX);
@@ -268,9 +253,8 @@ static void after_a_timeout_of_the_last_epoch_the_producer_goes_on_with_the_next
 }
 
 /* Earlier software gave out epoch 32767, and raised it to -32768. */
-static void an_ending_transaction_with_a_negative_epoch_can_end(void **state)
+TEST(an_ending_transaction_with_a_negative_epoch_can_end)
 {
-    (void)state;
     struct txn *t = with_epoch(INT16_MAX);
     ids.renews = false;
     assert_int_equal(end(t, 1000, INT16_MAX, true, 2).error_code, ERR_NONE);
@@ -291,9 +275,8 @@ static void an_ending_transaction_with_a_negative_epoch_can_end(void **state)
     txn_free(t);
 }
 
-static void epochs_that_no_producer_may_have_are_not_given_out_again(void **state)
+TEST(epochs_that_no_producer_may_have_are_not_given_out_again)
 {
-    (void)state;
     for (int commit = 0; commit < 2; commit++) {
         struct txn *t = with_epoch(INT16_MAX); /* a client already has this epoch */
         struct txn_answer out = end(t, 1000, INT16_MAX, commit, 2);
@@ -326,9 +309,8 @@ static void epochs_that_no_producer_may_have_are_not_given_out_again(void **stat
     }
 }
 
-static void timeout_aborts_the_transaction_it_saw_and_no_other(void **state)
+TEST(timeout_aborts_the_transaction_it_saw_and_no_other)
 {
-    (void)state;
     struct txn *t = fresh();
     struct txn_answer out = {0};
     init(t, -1, -1);
@@ -348,9 +330,8 @@ static void timeout_aborts_the_transaction_it_saw_and_no_other(void **state)
     txn_free(t);
 }
 
-static void stored_form_is_the_same_state(void **state)
+TEST(stored_form_is_the_same_state)
 {
-    (void)state;
     struct txn *t = fresh(), *u;
     struct buffer bytes = {0}, again = {0};
     init(t, -1, -1);
@@ -372,25 +353,4 @@ static void stored_form_is_the_same_state(void **state)
     buffer_deinit(&bytes);
     buffer_deinit(&again);
     txn_free(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(former_producer_that_wants_another_epoch_ends_nothing_of_its_heir),
-        cmocka_unit_test(new_producer_gets_epoch_zero_and_the_next_one_fences_it),
-        cmocka_unit_test(init_aborts_what_is_open_and_asks_to_come_again),
-        cmocka_unit_test(who_wants_another_epoch_in_its_own_transaction_gets_the_next_one),
-        cmocka_unit_test(producer_that_continues_is_known_by_its_epoch),
-        cmocka_unit_test(version_one_keeps_the_epoch_over_a_transaction),
-        cmocka_unit_test(version_two_raises_the_epoch_and_late_ends_change_nothing),
-        cmocka_unit_test(epochs_that_are_used_up_bring_a_new_producer_id),
-        cmocka_unit_test(after_a_timeout_of_the_last_epoch_the_next_id_ends_it_again),
-        cmocka_unit_test(after_a_timeout_of_the_last_epoch_the_producer_goes_on_with_the_next_id),
-        cmocka_unit_test(an_ending_transaction_with_a_negative_epoch_can_end),
-        cmocka_unit_test(epochs_that_no_producer_may_have_are_not_given_out_again),
-        cmocka_unit_test(timeout_aborts_the_transaction_it_saw_and_no_other),
-        cmocka_unit_test(stored_form_is_the_same_state),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

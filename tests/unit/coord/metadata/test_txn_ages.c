@@ -1,17 +1,11 @@
 /* The age of a transaction does not depend on the clock of the node that began it. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "coord/metadata/txn_ages.h"
+#include "tests/unit/unit.h"
 
 #define YEAR_MS (INT64_C(365) * 24 * 3600 * 1000)
 
-static void it_is_as_old_as_it_was_seen(void **state)
+TEST(it_is_as_old_as_it_was_seen)
 {
-    (void)state;
     struct txn_ages ages = {0};
     assert_int_equal(txn_ages_of(&ages, SLICE("past"), -YEAR_MS, 1000), 0);
     assert_int_equal(txn_ages_of(&ages, SLICE("future"), YEAR_MS, 1200), 0);
@@ -20,9 +14,8 @@ static void it_is_as_old_as_it_was_seen(void **state)
     txn_ages_deinit(&ages);
 }
 
-static void the_next_one_of_the_same_id_is_new(void **state)
+TEST(the_next_one_of_the_same_id_is_new)
 {
-    (void)state;
     struct txn_ages ages = {0};
     assert_int_equal(txn_ages_of(&ages, SLICE("a"), 7, 1000), 0);
     assert_int_equal(txn_ages_of(&ages, SLICE("a"), 8, 2000), 0);
@@ -30,9 +23,8 @@ static void the_next_one_of_the_same_id_is_new(void **state)
     txn_ages_deinit(&ages);
 }
 
-static void who_is_not_seen_in_a_round_is_forgotten(void **state)
+TEST(who_is_not_seen_in_a_round_is_forgotten)
 {
-    (void)state;
     struct txn_ages ages = {0};
     txn_ages_round(&ages);
     txn_ages_of(&ages, SLICE("stays"), 7, 1000);
@@ -44,14 +36,4 @@ static void who_is_not_seen_in_a_round_is_forgotten(void **state)
     assert_int_equal(txn_ages_of(&ages, SLICE("stays"), 7, 3000), 2000);
     assert_int_equal(txn_ages_of(&ages, SLICE("ends"), 7, 3000), 0);
     txn_ages_deinit(&ages);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_is_as_old_as_it_was_seen),
-        cmocka_unit_test(the_next_one_of_the_same_id_is_new),
-        cmocka_unit_test(who_is_not_seen_in_a_round_is_forgotten),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

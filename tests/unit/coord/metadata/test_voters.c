@@ -1,11 +1,6 @@
 /* Which nodes are voters. No step leaves the quorum weaker than it was. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "coord/metadata/voters.h"
+#include "tests/unit/unit.h"
 
 #define REPLACE_MS 60000
 #define SILENT_MS  (REPLACE_MS + 1)
@@ -33,9 +28,8 @@ static void expect(struct voters_change c, enum voters_step step, int32_t node_i
 
 /* The dead voter is demoted first, because a majority of the voters must be able to decide at each
  * step. */
-static void dead_voter_loses_its_vote_before_another_gets_one(void **state)
+TEST(dead_voter_loses_its_vote_before_another_gets_one)
 {
-    (void)state;
     struct voters_member m[] = {voter(1), voter(2), voter(3), standby(4)};
     m[0].leader = true;
     expect(next(m, 4, 3), VOTERS_SETTLED, -1);
@@ -50,9 +44,8 @@ static void dead_voter_loses_its_vote_before_another_gets_one(void **state)
     expect(next(m, 4, 3), VOTERS_SETTLED, -1);
 }
 
-static void dead_voter_keeps_its_vote_where_nobody_can_take_it(void **state)
+TEST(dead_voter_keeps_its_vote_where_nobody_can_take_it)
 {
-    (void)state;
     struct voters_member m[] = {voter(1), voter(2), voter(3), standby(4)};
     m[0].leader = true;
     m[1].silent_ms = m[3].silent_ms = SILENT_MS;
@@ -60,9 +53,8 @@ static void dead_voter_keeps_its_vote_where_nobody_can_take_it(void **state)
     expect(next(m, 4, 3), VOTERS_SETTLED, -1);
 }
 
-static void sick_leader_hands_over_to_a_voter_that_is_well(void **state)
+TEST(sick_leader_hands_over_to_a_voter_that_is_well)
 {
-    (void)state;
     struct voters_member m[] = {voter(1), voter(2), voter(3)};
     m[0].leader = m[0].sick = m[1].sick = true;
     expect(next(m, 3, 3), VOTERS_HAND_OVER, 3);
@@ -70,9 +62,8 @@ static void sick_leader_hands_over_to_a_voter_that_is_well(void **state)
     expect(next(m, 3, 3), VOTERS_SETTLED, -1);
 }
 
-static void drained_voter_is_replaced_by_a_slow_standby_but_not_by_a_stuck_one(void **state)
+TEST(drained_voter_is_replaced_by_a_slow_standby_but_not_by_a_stuck_one)
 {
-    (void)state;
     struct voters_member m[] = {voter(1), voter(2), voter(3), standby(4), standby(5)};
     m[0].leader = m[1].leaving = m[3].sick = true;
     expect(next(m, 5, 3), VOTERS_PROMOTE, 5);
@@ -81,9 +72,8 @@ static void drained_voter_is_replaced_by_a_slow_standby_but_not_by_a_stuck_one(v
     expect(next(m, 4, 3), VOTERS_SETTLED, -1);
 }
 
-static void drained_voter_is_replaced_first_and_hands_its_leadership_over(void **state)
+TEST(drained_voter_is_replaced_first_and_hands_its_leadership_over)
 {
-    (void)state;
     struct voters_member m[] = {voter(1), voter(2), voter(3), standby(4)};
     m[0].leader = m[0].leaving = true;
     expect(next(m, 4, 3), VOTERS_PROMOTE, 4);
@@ -100,9 +90,8 @@ static void drained_voter_is_replaced_first_and_hands_its_leadership_over(void *
     expect(next(m, 4, 3), VOTERS_FORGET, 1);
 }
 
-static void more_and_fewer_one_at_a_time(void **state)
+TEST(more_and_fewer_one_at_a_time)
 {
-    (void)state;
     struct voters_member m[] = {voter(1), voter(2), voter(3), standby(4), standby(5)};
     m[2].leader = true;
     expect(next(m, 5, 5), VOTERS_PROMOTE, 4);
@@ -115,9 +104,8 @@ static void more_and_fewer_one_at_a_time(void **state)
     expect(next(m, 5, 3), VOTERS_DEMOTE, 1);
 }
 
-static void votes_spread_over_racks(void **state)
+TEST(votes_spread_over_racks)
 {
-    (void)state;
     struct voters_member m[] = {voter(1), voter(2), standby(3), standby(4)};
     m[0].leader = true;
     m[0].rack = m[2].rack = SLICE("a");
@@ -126,9 +114,8 @@ static void votes_spread_over_racks(void **state)
     expect(next(m, 4, 3), VOTERS_PROMOTE, 4);
 }
 
-static void number_grows_with_the_named_members(void **state)
+TEST(number_grows_with_the_named_members)
 {
-    (void)state;
     struct voters_member m[] = {voter(1), standby(2), standby(3), standby(4)};
     m[0].leader = m[0].named = m[2].named = true;
     assert_int_equal(voters_grown(m, 4, 1), 1); /* two voters are worse than one */
@@ -141,19 +128,4 @@ static void number_grows_with_the_named_members(void **state)
     m[1].named = m[0].founder = m[1].founder = true;
     assert_int_equal(voters_grown(m, 4, 1), 1); /* it was lowered */
     assert_int_equal(voters_grown(m, 4, 2), 3);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(dead_voter_loses_its_vote_before_another_gets_one),
-        cmocka_unit_test(dead_voter_keeps_its_vote_where_nobody_can_take_it),
-        cmocka_unit_test(sick_leader_hands_over_to_a_voter_that_is_well),
-        cmocka_unit_test(drained_voter_is_replaced_first_and_hands_its_leadership_over),
-        cmocka_unit_test(drained_voter_is_replaced_by_a_slow_standby_but_not_by_a_stuck_one),
-        cmocka_unit_test(more_and_fewer_one_at_a_time),
-        cmocka_unit_test(votes_spread_over_racks),
-        cmocka_unit_test(number_grows_with_the_named_members),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

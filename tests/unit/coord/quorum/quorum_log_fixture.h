@@ -7,6 +7,7 @@
 
 #include "tests/unit/await.h"
 #include "tests/unit/coord/quorum/quorum_cluster.h"
+#include "tests/unit/unit.h"
 
 #define OLD_TERM 1
 #define NEW_TERM 2

@@ -1,10 +1,5 @@
 /* The order in which the addresses of a name are tried, and listeners without a host. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
 #include <arpa/inet.h>
-#include <cmocka.h>
 #include <limits.h>
 #include <netinet/in.h>
 #include <stdio.h>
@@ -12,6 +7,7 @@
 #include <unistd.h>
 
 #include "coord/quorum/addresses.h"
+#include "tests/unit/unit.h"
 
 /* Three IPv4 addresses that end with 1, 2, 3. */
 static struct addresses three(void)
@@ -42,9 +38,8 @@ static void expect(const struct addresses *a, int first, int second, int third)
     assert_int_equal(number(a, 2), third);
 }
 
-static void the_next_attempt_begins_where_the_last_one_was_told(void **unused)
+TEST(the_next_attempt_begins_where_the_last_one_was_told)
 {
-    (void)unused;
     struct addresses a = three();
     const struct addresses known = a;
     struct sockaddr_storage gone = {.ss_family = AF_INET6};
@@ -57,9 +52,8 @@ static void the_next_attempt_begins_where_the_last_one_was_told(void **unused)
     expect(&a, 1, 2, 3);
 }
 
-static void an_ipv4_address_in_an_ipv6_one_is_an_ipv4_address(void **unused)
+TEST(an_ipv4_address_in_an_ipv6_one_is_an_ipv4_address)
 {
-    (void)unused;
     struct sockaddr_storage address = {0}, kept;
     struct sockaddr_in6 *in6 = (struct sockaddr_in6 *)&address;
     const struct sockaddr_in *in = (const struct sockaddr_in *)&address;
@@ -98,9 +92,8 @@ static int reach(const char *host, int port)
     return rc;
 }
 
-static void a_listener_without_a_host_is_reached_over_both_kinds(void **unused)
+TEST(a_listener_without_a_host_is_reached_over_both_kinds)
 {
-    (void)unused;
     struct listening all, own;
     assert_int_equal(addresses_listen("", 0, 8, &all), 0);
     assert_int_equal(reach("127.0.0.1", port_of(all.fds[0])), 0);
@@ -110,9 +103,8 @@ static void a_listener_without_a_host_is_reached_over_both_kinds(void **unused)
     addresses_listen_close(&all);
 }
 
-static void only_this_machine_is_its_own(void **unused)
+TEST(only_this_machine_is_its_own)
 {
-    (void)unused;
     char name[HOST_NAME_MAX + 1] = "", elsewhere[HOST_NAME_MAX + 32];
     static const char *const OWN[] = {"localhost", "127.0.0.1", "127.1.2.3", "::ffff:127.0.0.1"};
     static const char *const OTHERS[] = {"192.0.2.1", "2001:db8::1", "other.invalid", ""};
@@ -125,15 +117,4 @@ static void only_this_machine_is_its_own(void **unused)
     /* a machine of the same name in another domain */
     snprintf(elsewhere, sizeof(elsewhere), "%.*s.dc1.invalid", (int)strcspn(name, "."), name);
     assert_false(addresses_is_own(elsewhere));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_next_attempt_begins_where_the_last_one_was_told),
-        cmocka_unit_test(an_ipv4_address_in_an_ipv6_one_is_an_ipv4_address),
-        cmocka_unit_test(a_listener_without_a_host_is_reached_over_both_kinds),
-        cmocka_unit_test(only_this_machine_is_its_own),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

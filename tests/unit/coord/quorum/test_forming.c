@@ -1,12 +1,7 @@
 /* When empty voters form a cluster. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "coord/quorum/forming.h"
 #include "coord/quorum/quorum_internal.h"
+#include "tests/unit/unit.h"
 
 static const struct transport_answer EMPTY = {.status = STATUS_EMPTY, .node_id = 3};
 
@@ -29,9 +24,8 @@ static enum forming_step decide(const struct transport_answer *one,
     return step;
 }
 
-static void majority_waits_for_the_others(void **state)
+TEST(majority_waits_for_the_others)
 {
-    (void)state;
     struct forming_terms terms = {.wait_ms = 100, .waited_ms = 99};
     assert_int_equal(decide(NULL, &EMPTY, terms, 0), FORMING_WAITS);
     terms.waited_ms = 100;
@@ -42,16 +36,14 @@ static void majority_waits_for_the_others(void **state)
     assert_int_equal(decide(&EMPTY, &EMPTY, terms, 0), FORMING_BEGINS);
 }
 
-static void voter_with_a_damaged_log_still_has_a_cluster(void **state)
+TEST(voter_with_a_damaged_log_still_has_a_cluster)
 {
-    (void)state;
     struct transport_answer one = {.status = STATUS_WAITING, .node_id = 1, .cluster_id = "a"};
     assert_int_equal(decide(&one, &EMPTY, (struct forming_terms){0}, 0), FORMING_EXISTS);
 }
 
-static void lowest_voter_chooses_the_mark(void **state)
+TEST(lowest_voter_chooses_the_mark)
 {
-    (void)state;
     struct forming_terms terms = {.marked = true};
     struct transport_answer one = {.status = STATUS_EMPTY, .node_id = 1};
     assert_int_equal(decide(NULL, &EMPTY, terms, 0), FORMING_BEGINS);
@@ -59,14 +51,4 @@ static void lowest_voter_chooses_the_mark(void **state)
     one.status = STATUS_FORMING;
     one.restored = 7;
     assert_int_equal(decide(&one, &EMPTY, terms, 7), FORMING_JOINS);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(majority_waits_for_the_others),
-        cmocka_unit_test(voter_with_a_damaged_log_still_has_a_cluster),
-        cmocka_unit_test(lowest_voter_chooses_the_mark),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,6 @@
 /* The note of what a node has promised, and the checksums of the notes beside the log. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "tests/unit/coord/quorum/quorum_log_fixture.h"
+#include "tests/unit/unit.h"
 
 #define VOTE 3
 
@@ -38,9 +33,8 @@ static long bits_of(const struct place *p, const char *name)
     return 8 * (long)strlen(text);
 }
 
-static void a_log_must_keep_what_the_note_promises(void **unused)
+TEST(a_log_must_keep_what_the_note_promises)
 {
-    (void)unused;
     const struct promises noted = {.id = 2, .term = 7, .vote = VOTE, .index = 20};
     const struct promises kept[] = {
         noted, {2, 7, VOTE, 21}, {2, 8, 0, 10}, {.id = 5, .term = 1, .index = 1}};
@@ -57,9 +51,8 @@ static void a_log_must_keep_what_the_note_promises(void **unused)
     }
 }
 
-static void a_vote_that_its_file_lost_is_noticed(void **unused)
+TEST(a_vote_that_its_file_lost_is_noticed)
 {
-    (void)unused;
     struct place p;
     int noticed = 0;
     place_make(&p);
@@ -92,9 +85,8 @@ static const char *damage_of_copy(const struct place *p, long size, long bit)
     return found;
 }
 
-static void damage_anywhere_in_the_newest_entries_is_noticed(void **unused)
+TEST(damage_anywhere_in_the_newest_entries_is_noticed)
 {
-    (void)unused;
     const long size = 8 + 2 * 16 + 4 * 24; /* the format, two batches, four entries */
     struct place p;
     char command[128];
@@ -111,9 +103,8 @@ static void damage_anywhere_in_the_newest_entries_is_noticed(void **unused)
     place_remove(&p);
 }
 
-static void a_damaged_note_does_not_condemn_a_whole_log(void **unused)
+TEST(a_damaged_note_does_not_condemn_a_whole_log)
 {
-    (void)unused;
     struct place p;
     place_make(&p);
     assert_int_equal(end_of(votes_and_writes, p.dir, p.log), 0);
@@ -125,9 +116,8 @@ static void a_damaged_note_does_not_condemn_a_whole_log(void **unused)
     place_remove(&p);
 }
 
-static void a_marker_with_a_flipped_bit_is_right_or_damaged(void **unused)
+TEST(a_marker_with_a_flipped_bit_is_right_or_damaged)
 {
-    (void)unused;
     struct place p;
     struct quorum_marker found, m = {.node_id = 1,
                                      .raft_id = raft_id_of(1, 77),
@@ -145,16 +135,4 @@ static void a_marker_with_a_flipped_bit_is_right_or_damaged(void **unused)
         flip(&p, "quorum.properties", bit);
     }
     place_remove(&p);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_log_must_keep_what_the_note_promises),
-        cmocka_unit_test(a_vote_that_its_file_lost_is_noticed),
-        cmocka_unit_test(damage_anywhere_in_the_newest_entries_is_noticed),
-        cmocka_unit_test(a_damaged_note_does_not_condemn_a_whole_log),
-        cmocka_unit_test(a_marker_with_a_flipped_bit_is_right_or_damaged),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

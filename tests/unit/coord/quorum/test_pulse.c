@@ -1,11 +1,6 @@
 /* Whether a leader of the quorum is certain that it still leads. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "coord/quorum/pulse.h"
+#include "tests/unit/unit.h"
 
 #define ELECTION 250
 
@@ -21,9 +16,8 @@ static struct pulse sure_leader(void)
     return p;
 }
 
-static void who_looks_in_time_stays_sure(void **state)
+TEST(who_looks_in_time_stays_sure)
 {
-    (void)state;
     struct pulse p = sure_leader();
     for (int64_t now_ms = 1000; now_ms < 9000; now_ms += ELECTION - 1) {
         pulse_turn(&p, now_ms + ELECTION, now_ms);
@@ -31,9 +25,8 @@ static void who_looks_in_time_stays_sure(void **state)
     }
 }
 
-static void turns_without_answers_prolong_nothing(void **state)
+TEST(turns_without_answers_prolong_nothing)
 {
-    (void)state;
     struct pulse p = sure_leader();
     for (int64_t now_ms = 1001; now_ms < 1000 + ELECTION; now_ms++) {
         pulse_turn(&p, 1000 + ELECTION, now_ms);
@@ -42,17 +35,15 @@ static void turns_without_answers_prolong_nothing(void **state)
     assert_false(pulse_is_sure(&p, 1000 + ELECTION));
 }
 
-static void another_thread_sees_the_loop_hang(void **state)
+TEST(another_thread_sees_the_loop_hang)
 {
-    (void)state;
     struct pulse p = sure_leader();
     assert_true(pulse_is_sure(&p, 1000 + ELECTION - 1));
     assert_false(pulse_is_sure(&p, 1000 + ELECTION));
 }
 
-static void after_a_pause_only_a_later_entry_confirms(void **state)
+TEST(after_a_pause_only_a_later_entry_confirms)
 {
-    (void)state;
     struct pulse p = sure_leader();
     uint64_t before = p.stalls;
     /* libraft read answers that had waited in the sockets. */
@@ -64,9 +55,8 @@ static void after_a_pause_only_a_later_entry_confirms(void **state)
     assert_true(pulse_is_sure(&p, 1000 + ELECTION));
 }
 
-static void a_leader_of_another_term_begins_unsure(void **state)
+TEST(a_leader_of_another_term_begins_unsure)
 {
-    (void)state;
     struct pulse p = sure_leader();
     uint64_t before = p.stalls;
     pulse_lost(&p);
@@ -77,16 +67,4 @@ static void a_leader_of_another_term_begins_unsure(void **state)
     assert_false(pulse_is_sure(&p, 9000));
     pulse_confirmed(&p, barrier);
     assert_true(pulse_is_sure(&p, 9000));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_looks_in_time_stays_sure),
-        cmocka_unit_test(turns_without_answers_prolong_nothing),
-        cmocka_unit_test(another_thread_sees_the_loop_hang),
-        cmocka_unit_test(after_a_pause_only_a_later_entry_confirms),
-        cmocka_unit_test(a_leader_of_another_term_begins_unsure),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,5 @@
 /* Three voters and a standby in one process: forming the quorum, submitting on any node, losing
  * nodes and restarting them. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include <errno.h>
 #include <glob.h>
 
@@ -13,6 +7,7 @@
 #include "coord/quorum/pending.h"
 #include "tests/unit/await.h"
 #include "tests/unit/coord/quorum/quorum_cluster.h"
+#include "tests/unit/unit.h"
 
 static void form_with(struct cluster *c, int snapshot_threshold)
 {
@@ -46,9 +41,8 @@ static int64_t applied(struct cluster_node *n)
     return s.applied_index;
 }
 
-static void commands_from_every_node_are_applied_once_in_one_order(void **unused)
+TEST(commands_from_every_node_are_applied_once_in_one_order)
 {
-    (void)unused;
     struct cluster c;
     form(&c);
     int64_t expected = 0;
@@ -64,9 +58,8 @@ static void commands_from_every_node_are_applied_once_in_one_order(void **unused
     cluster_deinit(&c);
 }
 
-static void a_follower_hears_of_a_commit_before_the_next_heartbeat(void **unused)
+TEST(a_follower_hears_of_a_commit_before_the_next_heartbeat)
 {
-    (void)unused;
     enum { IN_A_ROW = 4, TRIES_MAX = 40 };
     int quick = 0;
     struct cluster c;
@@ -103,9 +96,8 @@ static void arrive_from(struct quorum *q, int32_t node_id, const struct buffer *
     buffer_deinit(&bytes);
 }
 
-static void transactions_that_are_over_come_first_in_an_entry(void **unused)
+TEST(transactions_that_are_over_come_first_in_an_entry)
 {
-    (void)unused;
     struct quorum q = {.ready = true, .metadata = metadata_new()};
     struct buffer begin = {0}, complete = {0};
     struct arena arena;
@@ -132,9 +124,8 @@ static void transactions_that_are_over_come_first_in_an_entry(void **unused)
     buffer_deinit(&complete);
 }
 
-static void the_first_command_after_a_pause_does_not_wait_for_a_heartbeat(void **unused)
+TEST(the_first_command_after_a_pause_does_not_wait_for_a_heartbeat)
 {
-    (void)unused;
     enum { TRIES_MAX = 8 };
     struct cluster c;
     int64_t waited_ms = INT64_MAX;
@@ -156,9 +147,8 @@ static void the_first_command_after_a_pause_does_not_wait_for_a_heartbeat(void *
     cluster_deinit(&c);
 }
 
-static void a_new_cluster_begins_with_the_settings_of_its_first_node(void **unused)
+TEST(a_new_cluster_begins_with_the_settings_of_its_first_node)
 {
-    (void)unused;
     struct cluster c;
     struct image_config configs[] = {{SLICE("min.insync.replicas"), SLICE("2")}};
     cluster_init(&c);
@@ -176,9 +166,8 @@ static void a_new_cluster_begins_with_the_settings_of_its_first_node(void **unus
     cluster_deinit(&c);
 }
 
-static void an_answer_that_was_lost_does_not_apply_a_batch_twice(void **unused)
+TEST(an_answer_that_was_lost_does_not_apply_a_batch_twice)
 {
-    (void)unused;
     struct cluster c;
     form(&c);
     struct cluster_node *follower = &c.nodes[(cluster_leader(&c) + 1) % 3];
@@ -220,9 +209,8 @@ static struct cluster_node *standby_cut_off(struct cluster *c)
     return n;
 }
 
-static void a_command_that_timed_out_does_not_happen_after_later_ones(void **unused)
+TEST(a_command_that_timed_out_does_not_happen_after_later_ones)
 {
-    (void)unused;
     struct cluster c;
     struct buffer command = {0};
     form(&c);
@@ -238,9 +226,8 @@ static void a_command_that_timed_out_does_not_happen_after_later_ones(void **unu
     cluster_deinit(&c);
 }
 
-static void a_decision_of_a_controller_counts_only_while_it_leads(void **unused)
+TEST(a_decision_of_a_controller_counts_only_while_it_leads)
 {
-    (void)unused;
     struct cluster c;
     struct buffer command = {0};
     struct quorum_status status;
@@ -261,9 +248,8 @@ static void a_decision_of_a_controller_counts_only_while_it_leads(void **unused)
 }
 
 /* Commands that are submitted while a batch is in flight go into the next batch together. */
-static void a_command_that_is_awaited_happens_without_those_that_timed_out(void **unused)
+TEST(a_command_that_is_awaited_happens_without_those_that_timed_out)
 {
-    (void)unused;
     struct cluster c;
     struct buffer allocation = {0}, setting = {0};
     struct waiter first, late, awaited;
@@ -292,9 +278,8 @@ static void a_command_that_is_awaited_happens_without_those_that_timed_out(void 
     cluster_deinit(&c);
 }
 
-static void goes_on_after_the_leader_died_and_takes_it_back(void **unused)
+TEST(goes_on_after_the_leader_died_and_takes_it_back)
 {
-    (void)unused;
     struct cluster c;
     form(&c);
     int64_t expected = 0;
@@ -315,9 +300,8 @@ static void goes_on_after_the_leader_died_and_takes_it_back(void **unused)
     cluster_deinit(&c);
 }
 
-static void a_clean_stop_hands_leadership_over_without_an_election_timeout(void **unused)
+TEST(a_clean_stop_hands_leadership_over_without_an_election_timeout)
 {
-    (void)unused;
     struct cluster c;
     form(&c);
     int leader = cluster_leader(&c);
@@ -327,9 +311,8 @@ static void a_clean_stop_hands_leadership_over_without_an_election_timeout(void 
     cluster_deinit(&c);
 }
 
-static void all_nodes_restart_with_their_log(void **unused)
+TEST(all_nodes_restart_with_their_log)
 {
-    (void)unused;
     struct cluster c;
     form(&c);
     assert_int_equal(allocate(&c.nodes[0]), 0);
@@ -342,9 +325,8 @@ static void all_nodes_restart_with_their_log(void **unused)
     cluster_deinit(&c);
 }
 
-static void a_standby_joins_restarts_and_submits(void **unused)
+TEST(a_standby_joins_restarts_and_submits)
 {
-    (void)unused;
     struct cluster c;
     form(&c);
     assert_int_equal(allocate(&c.nodes[0]), 0);
@@ -369,9 +351,8 @@ static bool has_snapshot(const struct cluster_node *n)
     return rv == 0;
 }
 
-static void snapshots_carry_restarts_laggards_and_new_members(void **unused)
+TEST(snapshots_carry_restarts_laggards_and_new_members)
 {
-    (void)unused;
     struct cluster c;
     form_with(&c, 40);
     int leader = cluster_leader(&c);
@@ -419,9 +400,8 @@ static void wait_voter(struct cluster *c, int leader, int32_t node_id)
     assert_true(cluster_leader(c) >= 0);
 }
 
-static void a_wiped_voter_comes_back_under_a_new_identity_and_votes(void **unused)
+TEST(a_wiped_voter_comes_back_under_a_new_identity_and_votes)
 {
-    (void)unused;
     struct cluster c;
     form(&c);
     assert_int_equal(allocate(&c.nodes[0]), 0);
@@ -437,9 +417,8 @@ static void a_wiped_voter_comes_back_under_a_new_identity_and_votes(void **unuse
     cluster_deinit(&c);
 }
 
-static void strangers_go_to_the_broker_or_away(void **unused)
+TEST(strangers_go_to_the_broker_or_away)
 {
-    (void)unused;
     struct cluster c;
     form(&c);
     for (int i = 0; i < 2; i++) {
@@ -457,9 +436,8 @@ static void strangers_go_to_the_broker_or_away(void **unused)
     cluster_deinit(&c);
 }
 
-static void refuses_a_folder_in_use_of_another_node_or_a_taken_port(void **unused)
+TEST(refuses_a_folder_in_use_of_another_node_or_a_taken_port)
 {
-    (void)unused;
     struct cluster c;
     form(&c);
     struct quorum_voter alone = {1, c.nodes[1].address};
@@ -487,9 +465,8 @@ static void note_error(void *arg, enum error_code err, struct slice value)
     *out = err;
 }
 
-static void pending_commands_get_their_own_results(void **unused)
+TEST(pending_commands_get_their_own_results)
 {
-    (void)unused;
     struct cluster c;
     struct quorum_pending good, bad;
     struct allocate_producer_ids ids = {1};
@@ -507,9 +484,8 @@ static void pending_commands_get_their_own_results(void **unused)
     cluster_deinit(&c);
 }
 
-static void a_command_that_would_hold_up_the_log_is_refused(void **unused)
+TEST(a_command_that_would_hold_up_the_log_is_refused)
 {
-    (void)unused;
     struct quorum q = {0};
     struct buffer value = {0}, command = {0};
     enum error_code err = ERR_NONE;
@@ -526,30 +502,4 @@ static void a_command_that_would_hold_up_the_log_is_refused(void **unused)
     inbox_deinit(&q.inbox);
     buffer_deinit(&value);
     buffer_deinit(&command);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(commands_from_every_node_are_applied_once_in_one_order),
-        cmocka_unit_test(a_follower_hears_of_a_commit_before_the_next_heartbeat),
-        cmocka_unit_test(transactions_that_are_over_come_first_in_an_entry),
-        cmocka_unit_test(pending_commands_get_their_own_results),
-        cmocka_unit_test(a_command_that_would_hold_up_the_log_is_refused),
-        cmocka_unit_test(the_first_command_after_a_pause_does_not_wait_for_a_heartbeat),
-        cmocka_unit_test(a_new_cluster_begins_with_the_settings_of_its_first_node),
-        cmocka_unit_test(an_answer_that_was_lost_does_not_apply_a_batch_twice),
-        cmocka_unit_test(a_decision_of_a_controller_counts_only_while_it_leads),
-        cmocka_unit_test(a_command_that_timed_out_does_not_happen_after_later_ones),
-        cmocka_unit_test(a_command_that_is_awaited_happens_without_those_that_timed_out),
-        cmocka_unit_test(goes_on_after_the_leader_died_and_takes_it_back),
-        cmocka_unit_test(a_clean_stop_hands_leadership_over_without_an_election_timeout),
-        cmocka_unit_test(all_nodes_restart_with_their_log),
-        cmocka_unit_test(a_standby_joins_restarts_and_submits),
-        cmocka_unit_test(snapshots_carry_restarts_laggards_and_new_members),
-        cmocka_unit_test(a_wiped_voter_comes_back_under_a_new_identity_and_votes),
-        cmocka_unit_test(strangers_go_to_the_broker_or_away),
-        cmocka_unit_test(refuses_a_folder_in_use_of_another_node_or_a_taken_port),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -33,9 +33,8 @@ static void expect(const struct transport_answer *list, size_t count, const char
     }
 }
 
-static void who_belongs_to_no_cluster_says_nothing_of_one(void **unused)
+TEST(who_belongs_to_no_cluster_says_nothing_of_one)
 {
-    (void)unused;
     const struct transport_answer list[] = {answer(STATUS_EMPTY, "", 0, ""),
                                             answer(STATUS_WAITING, "a", 7, "a1"),
                                             answer(STATUS_FORMING, "", 0, "")};
@@ -43,18 +42,16 @@ static void who_belongs_to_no_cluster_says_nothing_of_one(void **unused)
     expect(list, 0, "", 0, &(struct quorum_side){.cluster_id = ""});
 }
 
-static void own_cluster_is_right_whoever_else_answers(void **unused)
+TEST(own_cluster_is_right_whoever_else_answers)
 {
-    (void)unused;
     const struct transport_answer list[] = {FORMED("a", 0, "a1"), FORMED("a", 0, "a1"),
                                             FORMED("b", 0, "")};
     expect(list, 3, "b", 0, &(struct quorum_side){.cluster_id = "b"});
     expect(list, 3, "c", 0, &(struct quorum_side){.cluster_id = "a", .leader_address = "a1"});
 }
 
-static void a_leader_counts_before_numbers_and_is_one_of_its_own_cluster(void **unused)
+TEST(a_leader_counts_before_numbers_and_is_one_of_its_own_cluster)
 {
-    (void)unused;
     const struct transport_answer list[] = {FORMED("a", 0, ""), FORMED("a", 0, ""),
                                             FORMED("b", 0, "b2"), FORMED("b", 0, "")};
     expect(list, 4, "", 0, &(struct quorum_side){.cluster_id = "b", .leader_address = "b2"});
@@ -64,17 +61,15 @@ static void a_leader_counts_before_numbers_and_is_one_of_its_own_cluster(void **
     expect(two, 2, "", 0, &(struct quorum_side){.cluster_id = "a", .leader_address = "a1"});
 }
 
-static void most_name_the_leader(void **unused)
+TEST(most_name_the_leader)
 {
-    (void)unused;
     const struct transport_answer list[] = {FORMED("a", 0, "a1"), FORMED("a", 0, "a2"),
                                             FORMED("a", 0, "a2"), FORMED("a", 0, "")};
     expect(list, 4, "", 0, &(struct quorum_side){.cluster_id = "a", .leader_address = "a2"});
 }
 
-static void a_log_from_before_a_restore_is_another_side(void **unused)
+TEST(a_log_from_before_a_restore_is_another_side)
 {
-    (void)unused;
     const struct transport_answer list[] = {FORMED("a", 0, ""), FORMED("a", 0, ""),
                                             FORMED("a", 9, "a1")};
     expect(list, 3, "a", 0,
@@ -82,16 +77,4 @@ static void a_log_from_before_a_restore_is_another_side(void **unused)
     const struct transport_answer none_leads[] = {FORMED("a", 0, ""), FORMED("a", 9, "")};
     expect(none_leads, 2, "a", 9, &(struct quorum_side){.cluster_id = "a", .restored = 9});
     expect(none_leads, 2, "a", 0, &(struct quorum_side){.cluster_id = "a"});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_belongs_to_no_cluster_says_nothing_of_one),
-        cmocka_unit_test(own_cluster_is_right_whoever_else_answers),
-        cmocka_unit_test(a_leader_counts_before_numbers_and_is_one_of_its_own_cluster),
-        cmocka_unit_test(most_name_the_leader),
-        cmocka_unit_test(a_log_from_before_a_restore_is_another_side),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

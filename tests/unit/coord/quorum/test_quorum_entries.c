@@ -1,13 +1,9 @@
 /* How a leader's messages are changed before libraft gets them. libraft handles several kinds of
  * them wrongly. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
-
 #include "coord/quorum/quorum_internal.h"
+#include "tests/unit/unit.h"
 
 #define PARTS_MAX 4
 
@@ -78,9 +74,8 @@ static void expect(int part, raft_index prev, unsigned count, raft_index commit)
     assert_int_equal(first_bytes[part], count > 0 ? prev + 1 : 0);
 }
 
-static void entries_that_the_snapshot_has_are_not_appended_again(void **unused)
+TEST(entries_that_the_snapshot_has_are_not_appended_again)
 {
-    (void)unused;
     receive(node_at(22, 22), 0, 25, 0, 22);
     expect(0, 22, 3, 22);
     receive(node_at(22, 22), 5, 17, 0, 22); /* the snapshot already has all these entries */
@@ -92,9 +87,8 @@ static void entries_that_the_snapshot_has_are_not_appended_again(void **unused)
     assert_int_equal(parts_count, 1);
 }
 
-static void what_is_committed_stays_so(void **unused)
+TEST(what_is_committed_stays_so)
 {
-    (void)unused;
     receive(node_at(0, 40), 10, 5, 0, 50);
     expect(0, 10, 5, 40);
     receive(node_at(0, 40), 10, 5, 0, 30);
@@ -103,9 +97,8 @@ static void what_is_committed_stays_so(void **unused)
     expect(0, 38, 5, 50);
 }
 
-static void a_configuration_begins_a_message(void **unused)
+TEST(a_configuration_begins_a_message)
 {
-    (void)unused;
     receive(node_at(0, 4), 3, 5, 6, 9);
     expect(0, 3, 2, 9);
     expect(1, 5, 3, 9);
@@ -114,9 +107,8 @@ static void a_configuration_begins_a_message(void **unused)
 
 /* Otherwise this node would not know that the last configuration change is committed. If the next
  * change were taken back, it would return to the configuration before both. */
-static void the_last_change_is_committed_before_the_next_one_comes(void **unused)
+TEST(the_last_change_is_committed_before_the_next_one_comes)
 {
-    (void)unused;
     struct quorum *q = node_at(0, 4);
     q->raft.configuration_uncommitted_index = 5;
     receive(q, 6, 1, 7, 6);
@@ -147,23 +139,10 @@ static unsigned entries_for(raft_id to, struct raft_server *from, struct raft_se
     return a.n_entries;
 }
 
-static void a_voter_hears_that_it_is_none_when_that_is_committed(void **unused)
+TEST(a_voter_hears_that_it_is_none_when_that_is_committed)
 {
-    (void)unused;
     assert_int_equal(entries_for(2, before, after, 11), 1);
     assert_int_equal(entries_for(2, before, after, 12), 3);
     assert_int_equal(entries_for(1, before, after, 11), 3);
     assert_int_equal(entries_for(2, after, before, 11), 3); /* node 2 becomes a voter */
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(entries_that_the_snapshot_has_are_not_appended_again),
-        cmocka_unit_test(what_is_committed_stays_so),
-        cmocka_unit_test(a_configuration_begins_a_message),
-        cmocka_unit_test(the_last_change_is_committed_before_the_next_one_comes),
-        cmocka_unit_test(a_voter_hears_that_it_is_none_when_that_is_committed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

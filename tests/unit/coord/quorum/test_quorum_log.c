@@ -1,10 +1,4 @@
 /* The metadata log on a disk that fails: no entry is acknowledged unless it is stored. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include <dirent.h>
 #include <errno.h>
 #include <linux/aio_abi.h>
@@ -15,6 +9,7 @@
 #include <sys/uio.h>
 
 #include "tests/unit/coord/quorum/quorum_log_fixture.h"
+#include "tests/unit/unit.h"
 
 static atomic_bool writes_fail, aio_is_used_up;
 static atomic_int ordinary_writes;
@@ -242,27 +237,23 @@ static void assert_ends_well(void (*child)(const char *dir))
     place_remove(&p);
 }
 
-static void entries_of_a_dead_leader_make_room(void **unused)
+TEST(entries_of_a_dead_leader_make_room)
 {
-    (void)unused;
     assert_ends_well(entries_are_replaced);
 }
 
-static void a_file_that_is_being_prepared_has_no_old_entries(void **unused)
+TEST(a_file_that_is_being_prepared_has_no_old_entries)
 {
-    (void)unused;
     assert_ends_well(entries_are_replaced_while_a_file_is_prepared);
 }
 
-static void the_check_for_old_entries_is_repeated_if_a_descriptor_is_missing(void **unused)
+TEST(the_check_for_old_entries_is_repeated_if_a_descriptor_is_missing)
 {
-    (void)unused;
     assert_ends_well(entries_are_replaced_while_a_descriptor_is_missing);
 }
 
-static void entries_that_cannot_be_cut_off_are_noticed_before_new_ones_count(void **unused)
+TEST(entries_that_cannot_be_cut_off_are_noticed_before_new_ones_count)
 {
-    (void)unused;
     struct place p;
     place_make(&p);
     assert_int_equal(end_of(entries_cannot_be_replaced, p.dir, p.log), -SIGABRT);
@@ -271,9 +262,8 @@ static void entries_that_cannot_be_cut_off_are_noticed_before_new_ones_count(voi
     place_remove(&p);
 }
 
-static void a_write_that_fails_stops_the_node_with_a_reason(void **unused)
+TEST(a_write_that_fails_stops_the_node_with_a_reason)
 {
-    (void)unused;
     struct place p;
     place_make(&p);
     assert_int_equal(end_of(the_disk_dies, p.dir, p.log), -SIGABRT);
@@ -289,16 +279,14 @@ static void skip_with_a_shared_libraft(void)
 #endif
 }
 
-static void the_log_goes_on_when_linux_aio_is_used_up(void **unused)
+TEST(the_log_goes_on_when_linux_aio_is_used_up)
 {
-    (void)unused;
     skip_with_a_shared_libraft();
     assert_ends_well(aio_goes_and_comes);
 }
 
-static void a_write_that_fails_without_aio_stops_the_node(void **unused)
+TEST(a_write_that_fails_without_aio_stops_the_node)
 {
-    (void)unused;
     skip_with_a_shared_libraft();
     struct place p;
     place_make(&p);
@@ -307,9 +295,8 @@ static void a_write_that_fails_without_aio_stops_the_node(void **unused)
     place_remove(&p);
 }
 
-static void the_metadata_has_descriptors_when_others_took_all(void **unused)
+TEST(the_metadata_has_descriptors_when_others_took_all)
 {
-    (void)unused;
     assert_ends_well(others_take_all_descriptors);
 }
 
@@ -324,24 +311,23 @@ static int failing_open(const char *path, int flags, int mode)
     return open(path, flags, mode);
 }
 
-static void a_snapshot_that_has_no_descriptors_comes_later(void **unused)
+TEST(a_snapshot_that_has_no_descriptors_comes_later)
 {
-    (void)unused;
     sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
     struct place p;
     char path[64];
-    struct database *state;
+    struct database *stored;
     void *data;
     size_t size;
     place_make(&p);
     snprintf(path, sizeof(path), "%s/metadata.db", p.dir);
-    assert_int_equal(database_open(path, NULL, NULL, &state), 0);
+    assert_int_equal(database_open(path, NULL, NULL, &stored), 0);
     (void)vfs->xSetSystemCall(vfs, "open", (sqlite3_syscall_ptr)failing_open);
     for (int i = 1; i <= 2; i++) { /* the database, and its WAL */
         opens_fail = i;
-        assert_null(database_pin(state));
+        assert_null(database_pin(stored));
         opens_fail = 0;
-        struct database_pin *pin = database_pin(state);
+        struct database_pin *pin = database_pin(stored);
         assert_non_null(pin);
         assert_int_equal(database_pin_encode(pin, &data, &size), 0);
         assert_true(database_snapshot_intact(slice_of(data, size)));
@@ -349,13 +335,12 @@ static void a_snapshot_that_has_no_descriptors_comes_later(void **unused)
         database_pin_free(pin);
     }
     (void)vfs->xSetSystemCall(vfs, "open", NULL);
-    database_close(state);
+    database_close(stored);
     place_remove(&p);
 }
 
-static void a_file_that_libraft_could_not_close_is_in_the_log(void **unused)
+TEST(a_file_that_libraft_could_not_close_is_in_the_log)
 {
-    (void)unused;
     struct place p;
     place_make(&p);
     assert_int_equal(end_of(a_file_cannot_be_closed, p.dir, p.log), 0);
@@ -363,9 +348,8 @@ static void a_file_that_libraft_could_not_close_is_in_the_log(void **unused)
     place_remove(&p);
 }
 
-static void the_log_goes_on_after_a_file_could_not_be_prepared(void **unused)
+TEST(the_log_goes_on_after_a_file_could_not_be_prepared)
 {
-    (void)unused;
     struct place p;
     place_make(&p);
     assert_int_equal(end_of(a_file_cannot_be_prepared, p.dir, p.log), 0);
@@ -391,9 +375,8 @@ static void write_alone(struct cluster_node *n)
         assert_true(clock_monotonic_ms() < end);
 }
 
-static void a_former_leader_keeps_its_identity_and_loses_what_it_had_alone(void **unused)
+TEST(a_former_leader_keeps_its_identity_and_loses_what_it_had_alone)
 {
-    (void)unused;
     struct cluster c;
     struct quorum_marker before, after;
     cluster_init(&c);
@@ -422,23 +405,4 @@ static void a_former_leader_keeps_its_identity_and_loses_what_it_had_alone(void 
     assert_int_equal(marker_read(n->dir, &after), 0);
     assert_true(before.raft_id == after.raft_id);
     cluster_deinit(&c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(entries_of_a_dead_leader_make_room),
-        cmocka_unit_test(a_file_that_is_being_prepared_has_no_old_entries),
-        cmocka_unit_test(the_check_for_old_entries_is_repeated_if_a_descriptor_is_missing),
-        cmocka_unit_test(entries_that_cannot_be_cut_off_are_noticed_before_new_ones_count),
-        cmocka_unit_test(a_write_that_fails_stops_the_node_with_a_reason),
-        cmocka_unit_test(the_log_goes_on_when_linux_aio_is_used_up),
-        cmocka_unit_test(a_write_that_fails_without_aio_stops_the_node),
-        cmocka_unit_test(the_metadata_has_descriptors_when_others_took_all),
-        cmocka_unit_test(a_snapshot_that_has_no_descriptors_comes_later),
-        cmocka_unit_test(a_file_that_libraft_could_not_close_is_in_the_log),
-        cmocka_unit_test(the_log_goes_on_after_a_file_could_not_be_prepared),
-        cmocka_unit_test(a_former_leader_keeps_its_identity_and_loses_what_it_had_alone),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

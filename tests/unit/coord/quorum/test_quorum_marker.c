@@ -1,11 +1,5 @@
 /* Replacing a file: whichever operation fails, the old or the new file exists, and the next attempt
  * works. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include <dlfcn.h>
 #include <errno.h>
 #include <signal.h>
@@ -16,6 +10,7 @@
 #include <unistd.h>
 
 #include "coord/quorum/quorum_internal.h"
+#include "tests/unit/unit.h"
 
 static int until_failure; /* which of the next operations fails; 0: none */
 static int folder_syncs;
@@ -65,9 +60,8 @@ static void remove_all(const char *dir)
     assert_int_equal(system(command), 0);
 }
 
-static void a_file_takes_the_place_of_another_for_good(void **unused)
+TEST(a_file_takes_the_place_of_another_for_good)
 {
-    (void)unused;
     char dir[] = "marker-test-XXXXXX", path[64], temporary[64], text[16];
     int failures = 0;
     assert_non_null(mkdtemp(dir));
@@ -95,9 +89,8 @@ static void a_file_takes_the_place_of_another_for_good(void **unused)
     remove_all(dir);
 }
 
-static void a_marker_that_cannot_be_written_leaves_the_one_before(void **unused)
+TEST(a_marker_that_cannot_be_written_leaves_the_one_before)
 {
-    (void)unused;
     char dir[] = "marker-test-XXXXXX";
     struct quorum_marker m = {.node_id = 1, .raft_id = raft_id_of(1, 0), .address = "a:1"}, found;
     assert_non_null(mkdtemp(dir));
@@ -122,13 +115,4 @@ static void a_marker_that_cannot_be_written_leaves_the_one_before(void **unused)
     assert_int_equal(marker_read(dir, &found), 0);
     assert_true(found.raft_id == m.raft_id);
     remove_all(dir);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_file_takes_the_place_of_another_for_good),
-        cmocka_unit_test(a_marker_that_cannot_be_written_leaves_the_one_before),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

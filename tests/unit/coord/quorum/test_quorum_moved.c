@@ -1,11 +1,6 @@
 /* Nodes whose addresses change. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "tests/unit/coord/quorum/quorum_cluster.h"
+#include "tests/unit/unit.h"
 
 /* Gives the node a new address. The configured list of voters points to it, and so changes too. */
 static void move(struct cluster_node *n)
@@ -41,9 +36,8 @@ static int64_t goes_on(struct cluster *c, int64_t before)
     return now;
 }
 
-static void cluster_that_moved_as_a_whole_goes_on(void **unused)
+TEST(cluster_that_moved_as_a_whole_goes_on)
 {
-    (void)unused;
     struct cluster c;
     cluster_init(&c);
     start_all(&c);
@@ -74,9 +68,8 @@ static void await_told(const struct cluster *c, const struct cluster_node *moved
 }
 
 /* The configuration of the nodes that still run has the old addresses. */
-static void nodes_move_one_after_the_other(void **unused)
+TEST(nodes_move_one_after_the_other)
 {
-    (void)unused;
     struct cluster c;
     cluster_init(&c);
     start_all(&c);
@@ -96,9 +89,8 @@ static void nodes_move_one_after_the_other(void **unused)
 }
 
 /* One node has a wrong address for a voter. Either nothing listens there, or another voter does. */
-static void wrong_address_in_one_file_is_made_up_for(void **unused)
+TEST(wrong_address_in_one_file_is_made_up_for)
 {
-    (void)unused;
     struct cluster c;
     cluster_init(&c);
     start_all(&c);
@@ -118,9 +110,8 @@ static void wrong_address_in_one_file_is_made_up_for(void **unused)
 }
 
 /* As when a backup is tried out while the cluster runs. */
-static void copy_at_other_addresses_leaves_the_cluster_alone(void **unused)
+TEST(copy_at_other_addresses_leaves_the_cluster_alone)
 {
-    (void)unused;
     struct cluster c, copy;
     char command[160];
     cluster_init(&c);
@@ -139,15 +130,4 @@ static void copy_at_other_addresses_leaves_the_cluster_alone(void **unused)
     goes_on(&c, last);
     cluster_deinit(&copy);
     cluster_deinit(&c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(cluster_that_moved_as_a_whole_goes_on),
-        cmocka_unit_test(nodes_move_one_after_the_other),
-        cmocka_unit_test(wrong_address_in_one_file_is_made_up_for),
-        cmocka_unit_test(copy_at_other_addresses_leaves_the_cluster_alone),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

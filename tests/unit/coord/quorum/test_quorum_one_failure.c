@@ -1,16 +1,11 @@
 /* Each operation on the files of the Raft log fails once while a node writes entries and snapshots.
  * The node goes on. After a crash it has all that it acknowledged, once. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include <dirent.h>
 #include <signal.h>
 #include <sys/mman.h>
 
 #include "tests/unit/coord/quorum/quorum_log_fixture.h"
+#include "tests/unit/unit.h"
 
 #define THRESHOLD  4
 #define OPERATIONS 30 /* more than a snapshot needs, with the file after it */
@@ -102,9 +97,8 @@ static void has_it_all(const char *dir)
 
 /* --- The test's own process --- */
 
-static void no_failed_operation_stalls_the_log_or_moves_an_entry(void **unused)
+TEST(no_failed_operation_stalls_the_log_or_moves_an_entry)
 {
-    (void)unused;
     run = mmap(NULL, sizeof(*run), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     assert_true(run != MAP_FAILED);
     if (access("/dev/shm", W_OK) == 0) /* it makes the many rounds faster */
@@ -119,12 +113,4 @@ static void no_failed_operation_stalls_the_log_or_moves_an_entry(void **unused)
             fail_msg("operation %d: the log is wrong after a crash, see %s", fail_at, p.log);
         place_remove(&p);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_failed_operation_stalls_the_log_or_moves_an_entry),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,8 @@
 /* Metadata at its size limit: it stops growing, and everything else keeps working. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "coord/image/level.h"
 #include "coord/quorum/quorum_internal.h"
 #include "tests/unit/coord/quorum/quorum_cluster.h"
+#include "tests/unit/unit.h"
 
 #define BYTES_MAX (1 << 20)
 #define ROWS      50 /* offsets in one commit */
@@ -135,9 +130,8 @@ static int commit_all(struct quorum *q, int first)
     return count;
 }
 
-static void full_metadata_grows_no_more_and_all_else_goes_on(void **unused)
+TEST(full_metadata_grows_no_more_and_all_else_goes_on)
 {
-    (void)unused;
     char dir[] = "quorum-size-XXXXXX", command[64];
     int64_t bytes, most;
     assert_non_null(mkdtemp(dir));
@@ -167,9 +161,8 @@ static void full_metadata_grows_no_more_and_all_else_goes_on(void **unused)
     assert_int_equal(system(command), 0);
 }
 
-static void fewer_entries_stay_behind_a_snapshot_if_they_are_large(void **unused)
+TEST(fewer_entries_stay_behind_a_snapshot_if_they_are_large)
 {
-    (void)unused;
     char dir[] = "quorum-size-XXXXXX", command[64];
     assert_non_null(mkdtemp(dir));
     struct quorum *q = start(dir, 150, 1000);
@@ -189,9 +182,8 @@ static void fewer_entries_stay_behind_a_snapshot_if_they_are_large(void **unused
     assert_int_equal(system(command), 0);
 }
 
-static void a_snapshot_waits_until_the_log_is_as_large_as_the_last_one(void **unused)
+TEST(a_snapshot_waits_until_the_log_is_as_large_as_the_last_one)
 {
-    (void)unused;
     char dir[] = "quorum-size-XXXXXX", command[64];
     struct rng r;
     assert_non_null(mkdtemp(dir));
@@ -218,14 +210,4 @@ static void a_snapshot_waits_until_the_log_is_as_large_as_the_last_one(void **un
     snapshots_by_size = false;
     snprintf(command, sizeof(command), "rm -r %s", dir);
     assert_int_equal(system(command), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(full_metadata_grows_no_more_and_all_else_goes_on),
-        cmocka_unit_test(a_snapshot_waits_until_the_log_is_as_large_as_the_last_one),
-        cmocka_unit_test(fewer_entries_stay_behind_a_snapshot_if_they_are_large),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

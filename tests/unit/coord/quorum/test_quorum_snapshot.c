@@ -1,12 +1,7 @@
 /* Storing a snapshot closes and removes files of the Raft log. After a crash or a failed step in
  * the middle of that, every entry must still have its index. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "tests/unit/coord/quorum/quorum_log_fixture.h"
+#include "tests/unit/unit.h"
 
 #define THRESHOLD 10
 
@@ -120,30 +115,26 @@ static void install_and_start_twice(void)
     place_remove(&p);
 }
 
-static void a_crash_before_a_shorter_log_is_removed_moves_no_entry(void **unused)
+TEST(a_crash_before_a_shorter_log_is_removed_moves_no_entry)
 {
-    (void)unused;
     plan = (__typeof__(plan)){.old_end = 10, .snapshot = 20, .dies = true};
     install_and_start_twice();
 }
 
-static void a_crash_before_a_longer_log_is_removed_keeps_none_of_it(void **unused)
+TEST(a_crash_before_a_longer_log_is_removed_keeps_none_of_it)
 {
-    (void)unused;
     plan = (__typeof__(plan)){.old_end = 16, .snapshot = 12, .dies = true};
     install_and_start_twice();
 }
 
-static void a_file_that_was_not_closed_goes_with_the_replaced_log(void **unused)
+TEST(a_file_that_was_not_closed_goes_with_the_replaced_log)
 {
-    (void)unused;
     plan = (__typeof__(plan)){.old_end = 10, .snapshot = 20, .closings_fail = 1};
     install_and_start_twice();
 }
 
-static void files_that_a_snapshot_replaced_are_not_missed(void **unused)
+TEST(files_that_a_snapshot_replaced_are_not_missed)
 {
-    (void)unused;
     struct place p;
     char path[64];
     plan = (__typeof__(plan)){.old_end = 10, .snapshot = 20};
@@ -170,28 +161,13 @@ static void fail_to_close(int files, bool installed)
     place_remove(&p);
 }
 
-static void a_file_that_a_snapshot_could_not_close_is_read_once(void **unused)
+TEST(a_file_that_a_snapshot_could_not_close_is_read_once)
 {
-    (void)unused;
     for (int files = 1; files <= 4; files++)
         fail_to_close(files, false);
 }
 
-static void so_is_the_first_file_after_a_leaders_snapshot(void **unused)
+TEST(so_is_the_first_file_after_a_leaders_snapshot)
 {
-    (void)unused;
     fail_to_close(1, true);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_crash_before_a_shorter_log_is_removed_moves_no_entry),
-        cmocka_unit_test(a_crash_before_a_longer_log_is_removed_keeps_none_of_it),
-        cmocka_unit_test(a_file_that_was_not_closed_goes_with_the_replaced_log),
-        cmocka_unit_test(files_that_a_snapshot_replaced_are_not_missed),
-        cmocka_unit_test(a_file_that_a_snapshot_could_not_close_is_read_once),
-        cmocka_unit_test(so_is_the_first_file_after_a_leaders_snapshot),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

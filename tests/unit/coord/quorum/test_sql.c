@@ -1,10 +1,4 @@
 /* SQL queries on the metadata database while a node writes to it. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include <errno.h>
 #include <sqlite3.h>
 #include <stdbool.h>
@@ -14,6 +8,7 @@
 
 #include "coord/database/database.h"
 #include "coord/quorum/sql.h"
+#include "tests/unit/unit.h"
 
 struct listener {
     sqlite3 *writer;
@@ -39,9 +34,8 @@ static ssize_t part_read(void *arg, const char *data, size_t size)
     return (ssize_t)size;
 }
 
-static void who_reads_slowly_does_not_make_the_wal_grow(void **unused)
+TEST(who_reads_slowly_does_not_make_the_wal_grow)
 {
-    (void)unused;
     char dir[] = "/tmp/test-sql-XXXXXX", path[64], command[64];
     struct listener l = {0};
     assert_non_null(mkdtemp(dir));
@@ -75,9 +69,8 @@ static ssize_t failing_pread(int fd, void *data, size_t size, off_t position)
     return pread(fd, data, size, position);
 }
 
-static void a_page_that_cannot_be_read_is_an_error_and_not_zeros(void **unused)
+TEST(a_page_that_cannot_be_read_is_an_error_and_not_zeros)
 {
-    (void)unused;
     char dir[] = "/tmp/test-sql-XXXXXX", path[64], command[64];
     sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
     sqlite3 *db;
@@ -100,9 +93,8 @@ static void a_page_that_cannot_be_read_is_an_error_and_not_zeros(void **unused)
     assert_int_equal(system(command), 0);
 }
 
-static void keys_of_users_are_not_shown(void **unused)
+TEST(keys_of_users_are_not_shown)
 {
-    (void)unused;
     char dir[] = "/tmp/test-sql-XXXXXX", path[64], command[64], *text = NULL;
     size_t size;
     sqlite3 *db;
@@ -132,14 +124,4 @@ static void keys_of_users_are_not_shown(void **unused)
     free(text);
     snprintf(command, sizeof(command), "rm -r %s", dir);
     assert_int_equal(system(command), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_reads_slowly_does_not_make_the_wal_grow),
-        cmocka_unit_test(a_page_that_cannot_be_read_is_an_error_and_not_zeros),
-        cmocka_unit_test(keys_of_users_are_not_shown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

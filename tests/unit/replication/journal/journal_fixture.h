@@ -112,7 +112,7 @@ static inline int journal_teardown(void **state)
     return replicas_teardown(state);
 }
 
-#define JOURNAL_TEST(name) cmocka_unit_test_setup_teardown(name, journal_setup, journal_teardown)
+#define JOURNAL_TEST(name) TEST_WITH(name, journal_setup, journal_teardown)
 
 static inline struct replicas *start(void)
 {

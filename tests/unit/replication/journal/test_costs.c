@@ -1,11 +1,6 @@
 /* Which flushes go to the journal, on disks of several kinds. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "replication/journal/costs.h"
+#include "tests/unit/unit.h"
 
 #define BYTES 1000
 
@@ -29,9 +24,8 @@ static int64_t cost_us(int width, int64_t us)
     return c.sync_us;
 }
 
-static void a_slow_sync_is_worth_more_bytes(void **state)
+TEST(a_slow_sync_is_worth_more_bytes)
 {
-    (void)state;
     assert_true(costs_favour_journal(cost_us(1, 50), COSTS_BYTES_MIN));
     assert_false(costs_favour_journal(cost_us(1, 50), COSTS_BYTES_MIN + 1));
     assert_true(costs_favour_journal(cost_us(1, 8000), 700000));
@@ -40,15 +34,13 @@ static void a_slow_sync_is_worth_more_bytes(void **state)
     assert_false(costs_favour_journal(cost_us(1, 8000), 0));
 }
 
-static void syncs_that_a_disk_does_at_once_share_their_time(void **state)
+TEST(syncs_that_a_disk_does_at_once_share_their_time)
 {
-    (void)state;
     assert_in_range(cost_us(8, 8000), 600, 1200);
 }
 
-static void a_stall_is_forgotten_with_the_next_quick_sync(void **state)
+TEST(a_stall_is_forgotten_with_the_next_quick_sync)
 {
-    (void)state;
     struct costs c = {0};
     int64_t now_us = 1;
     syncs(&c, &now_us, 1, 1000, 1000);
@@ -58,21 +50,9 @@ static void a_stall_is_forgotten_with_the_next_quick_sync(void **state)
     assert_false(costs_favour_journal(c.sync_us, 200000));
 }
 
-static void a_slow_disk_begins_its_journal_after_fewer_flushes(void **state)
+TEST(a_slow_disk_begins_its_journal_after_fewer_flushes)
 {
-    (void)state;
     assert_int_equal(costs_weight(0), 1);
     assert_int_equal(costs_weight(20000), 4);
     assert_int_equal(costs_weight(5000000), 8);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_slow_sync_is_worth_more_bytes),
-        cmocka_unit_test(syncs_that_a_disk_does_at_once_share_their_time),
-        cmocka_unit_test(a_stall_is_forgotten_with_the_next_quick_sync),
-        cmocka_unit_test(a_slow_disk_begins_its_journal_after_fewer_flushes),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -30,9 +30,8 @@ static int64_t three_held(struct replicas *rs, struct replica *r)
     return end;
 }
 
-static void a_busy_folder_holds_appends_and_a_quiet_one_writes_them(void **state)
+JOURNAL_TEST(a_busy_folder_holds_appends_and_a_quiet_one_writes_them)
 {
-    (void)state;
     disk.options.journal.holding_rate = 1;
     struct replicas *rs = start();
     struct replica *r = leader(rs, 0);
@@ -41,9 +40,8 @@ static void a_busy_folder_holds_appends_and_a_quiet_one_writes_them(void **state
     replicas_close(rs);
 }
 
-static void only_a_busy_folder_with_much_room_holds_appends(void **state)
+TEST(only_a_busy_folder_with_much_room_holds_appends)
 {
-    (void)state;
     int64_t gib = 1 << 30;
     assert_true(ring_holds(false, 2000, 2000, 5 * gib, gib));
     assert_false(ring_holds(false, 1999, 2000, 5 * gib, gib));
@@ -54,9 +52,8 @@ static void only_a_busy_folder_with_much_room_holds_appends(void **state)
     assert_false(ring_holds(true, 2000, 0, 5 * gib, gib));
 }
 
-static void they_outlive_the_process_and_the_power(void **state)
+JOURNAL_TEST(they_outlive_the_process_and_the_power)
 {
-    (void)state;
     for (int power = 0; power < 2; power++) {
         struct replicas *rs = start();
         int64_t end = three_held(rs, leader(rs, 0));
@@ -67,9 +64,8 @@ static void they_outlive_the_process_and_the_power(void **state)
     }
 }
 
-static void a_drain_writes_them_before_their_entries_go(void **state)
+JOURNAL_TEST(a_drain_writes_them_before_their_entries_go)
 {
-    (void)state;
     struct replicas *rs = start();
     int64_t end = three_held(rs, leader(rs, 0));
     writer_hurry(rs->dirs[0].writer);
@@ -80,9 +76,8 @@ static void a_drain_writes_them_before_their_entries_go(void **state)
     replicas_close(rs);
 }
 
-static void a_drain_that_cannot_write_them_keeps_the_entries(void **state)
+JOURNAL_TEST(a_drain_that_cannot_write_them_keeps_the_entries)
 {
-    (void)state;
     struct replicas *rs = start();
     int64_t end = three_held(rs, leader(rs, 0));
     fail_once_at(0, -EIO);
@@ -94,9 +89,8 @@ static void a_drain_that_cannot_write_them_keeps_the_entries(void **state)
     replicas_close(rs);
 }
 
-static void a_drain_that_finds_no_room_for_them_tries_again(void **state)
+JOURNAL_TEST(a_drain_that_finds_no_room_for_them_tries_again)
 {
-    (void)state;
     for (int room_comes = 0; room_comes < 2; room_comes++) {
         struct replicas *rs = start();
         struct replica *r = leader(rs, 0);
@@ -130,9 +124,8 @@ static int write_if_room(void *arg, struct fs_file file, const struct iovec *par
 }
 
 /* The disk gets the room of a deleted file only when that is closed. */
-static void such_a_drain_keeps_no_file_of_a_removed_replica_open(void **state)
+JOURNAL_TEST(such_a_drain_keeps_no_file_of_a_removed_replica_open)
 {
-    (void)state;
     disk.fs.write = write_if_room;
     struct replicas *rs = start();
     int64_t end = three_held(rs, leader(rs, 0));
@@ -166,9 +159,8 @@ static struct log_read read_from(struct replica *r, int64_t offset, int32_t memo
     return out.log;
 }
 
-static void a_reader_gets_the_same_bytes_from_memory_and_from_the_file(void **state)
+JOURNAL_TEST(a_reader_gets_the_same_bytes_from_memory_and_from_the_file)
 {
-    (void)state;
     uint8_t bytes[HELD_PIECE_BYTES];
     struct replicas *rs = start();
     struct replica *r = leader(rs, 0);
@@ -191,9 +183,8 @@ static void a_reader_gets_the_same_bytes_from_memory_and_from_the_file(void **st
     memory.range.release(memory.range.owner);
 }
 
-static void a_full_disk_keeps_no_reader_from_them(void **state)
+JOURNAL_TEST(a_full_disk_keeps_no_reader_from_them)
 {
-    (void)state;
     struct replicas *rs = start();
     struct replica *r = leader(rs, 0);
     int64_t end = three_held(rs, r), offset = 0;
@@ -208,9 +199,8 @@ static void a_full_disk_keeps_no_reader_from_them(void **state)
     replicas_close(rs);
 }
 
-static void a_flush_that_cannot_write_them_waits_for_room(void **state)
+JOURNAL_TEST(a_flush_that_cannot_write_them_waits_for_room)
 {
-    (void)state;
     struct replicas *rs = start();
     struct replica *r = leader(rs, 0);
     three_held(rs, r);
@@ -232,9 +222,8 @@ static void a_flush_that_cannot_write_them_waits_for_room(void **state)
     replicas_close(rs);
 }
 
-static void a_read_that_must_be_checked_comes_from_the_file(void **state)
+JOURNAL_TEST(a_read_that_must_be_checked_comes_from_the_file)
 {
-    (void)state;
     fail_once.thread = pthread_self();
     fail_once.alone = true;
     struct replicas *rs = start();
@@ -255,9 +244,8 @@ static void a_read_that_must_be_checked_comes_from_the_file(void **state)
     replicas_close(rs);
 }
 
-static void what_counts_without_a_flush_is_written_at_once(void **state)
+JOURNAL_TEST(what_counts_without_a_flush_is_written_at_once)
 {
-    (void)state;
     struct partition_append_result out;
     struct partition_config config = config_alone();
     struct replicas *rs = start();
@@ -276,9 +264,8 @@ static void what_counts_without_a_flush_is_written_at_once(void **state)
     replicas_close(rs);
 }
 
-static void a_checkpoint_and_a_new_segment_write_them(void **state)
+JOURNAL_TEST(a_checkpoint_and_a_new_segment_write_them)
 {
-    (void)state;
     struct replicas *rs = start();
     struct replica *r = leader(rs, 0);
     three_held(rs, r);
@@ -299,9 +286,8 @@ static void cut(struct replica *r, int64_t offset)
     mutex_unlock(&r->lock);
 }
 
-static void a_truncation_keeps_those_before_it_and_no_others(void **state)
+JOURNAL_TEST(a_truncation_keeps_those_before_it_and_no_others)
 {
-    (void)state;
     struct replicas *rs = start();
     int64_t end = three_held(rs, leader(rs, 0));
     cut(leader(rs, 0), end - 1);
@@ -335,9 +321,8 @@ static struct live_dir *with_journal(void)
     return d;
 }
 
-static void a_backup_gets_them_from_the_journal(void **state)
+JOURNAL_TEST(a_backup_gets_them_from_the_journal)
 {
-    (void)state;
     struct replicas *rs = start();
     int64_t end = three_held(rs, leader(rs, 0));
     assert_int_equal(copy_end(live_dir_new(folders[0])), end - 3);
@@ -348,9 +333,8 @@ static void a_backup_gets_them_from_the_journal(void **state)
     assert_int_equal(copy_end(with_journal()), end);
 }
 
-static void a_backup_goes_on_behind_a_hole(void **state)
+JOURNAL_TEST(a_backup_goes_on_behind_a_hole)
 {
-    (void)state;
     struct stat st;
     struct fs_file file;
     struct replicas *rs = start();
@@ -366,37 +350,12 @@ static void a_backup_goes_on_behind_a_hole(void **state)
     assert_int_equal(copy_end(with_journal()), end);
 }
 
-static void a_backup_undoes_no_truncation(void **state)
+JOURNAL_TEST(a_backup_undoes_no_truncation)
 {
-    (void)state;
     struct replicas *rs = start();
     int64_t end = three_held(rs, leader(rs, 0));
     struct live_dir *d = with_journal();
     cut(leader(rs, 0), end - 2);
     assert_int_equal(copy_end(d), end - 2);
     replicas_close(rs);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        JOURNAL_TEST(a_busy_folder_holds_appends_and_a_quiet_one_writes_them),
-        cmocka_unit_test(only_a_busy_folder_with_much_room_holds_appends),
-        JOURNAL_TEST(they_outlive_the_process_and_the_power),
-        JOURNAL_TEST(a_drain_writes_them_before_their_entries_go),
-        JOURNAL_TEST(a_drain_that_finds_no_room_for_them_tries_again),
-        JOURNAL_TEST(such_a_drain_keeps_no_file_of_a_removed_replica_open),
-        JOURNAL_TEST(a_drain_that_cannot_write_them_keeps_the_entries),
-        JOURNAL_TEST(a_reader_gets_the_same_bytes_from_memory_and_from_the_file),
-        JOURNAL_TEST(a_full_disk_keeps_no_reader_from_them),
-        JOURNAL_TEST(a_flush_that_cannot_write_them_waits_for_room),
-        JOURNAL_TEST(a_read_that_must_be_checked_comes_from_the_file),
-        JOURNAL_TEST(what_counts_without_a_flush_is_written_at_once),
-        JOURNAL_TEST(a_checkpoint_and_a_new_segment_write_them),
-        JOURNAL_TEST(a_truncation_keeps_those_before_it_and_no_others),
-        JOURNAL_TEST(a_backup_gets_them_from_the_journal),
-        JOURNAL_TEST(a_backup_goes_on_behind_a_hole),
-        JOURNAL_TEST(a_backup_undoes_no_truncation),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -19,9 +19,8 @@ static int has_more(const struct fs *fs, const char *dir)
     return journal_each_lacking(fs, dir, stop_at_first, NULL);
 }
 
-static void one_sync_makes_the_appends_of_all_partitions_durable(void **state)
+JOURNAL_TEST(one_sync_makes_the_appends_of_all_partitions_durable)
 {
-    (void)state;
     int64_t ends[PARTITIONS];
     gate.of = JOURNAL_FILE;
     struct replicas *rs = start();
@@ -62,9 +61,8 @@ static int counted_write(void *arg, struct fs_file file, const struct iovec *par
     return writes.error != 0 ? writes.error : fs_real.write(arg, file, parts, count, position);
 }
 
-static void a_replay_joins_the_entries_of_a_segment_and_tells_an_error(void **state)
+JOURNAL_TEST(a_replay_joins_the_entries_of_a_segment_and_tells_an_error)
 {
-    (void)state;
     int64_t ends[2];
     char *without_note;
     replicas_close(start());
@@ -96,9 +94,8 @@ static int refuse_direct(void *arg, struct fs_file file, bool on)
     return -EINVAL;
 }
 
-static void a_file_system_without_direct_writes_gets_ordinary_ones(void **state)
+JOURNAL_TEST(a_file_system_without_direct_writes_gets_ordinary_ones)
 {
-    (void)state;
     disk.fs.direct = refuse_direct;
     struct replicas *rs = start();
     int64_t end = journaled(rs, leader(rs, 0));
@@ -108,9 +105,8 @@ static void a_file_system_without_direct_writes_gets_ordinary_ones(void **state)
     replicas_close(rs);
 }
 
-static void a_quiet_folder_has_no_journal(void **state)
+JOURNAL_TEST(a_quiet_folder_has_no_journal)
 {
-    (void)state;
     disk.options.journal.after_flushes = 100;
     struct replicas *rs = start();
     for (int i = 0; i < 99; i++)
@@ -132,9 +128,8 @@ static int64_t append_bytes(struct replicas *rs, struct replica *r, int kilobyte
     return out.end_offset;
 }
 
-static void a_large_append_is_written_once(void **state)
+JOURNAL_TEST(a_large_append_is_written_once)
 {
-    (void)state;
     struct replicas *rs = start();
     journaled(rs, leader(rs, 0));
     int64_t bytes = writer_counts(rs, 0)->of[JOURNAL_WRITTEN_BYTES];
@@ -147,9 +142,8 @@ static void a_large_append_is_written_once(void **state)
     replicas_close(rs);
 }
 
-static void a_full_journal_refuses_nobody_and_stays_in_its_bounds(void **state)
+JOURNAL_TEST(a_full_journal_refuses_nobody_and_stays_in_its_bounds)
 {
-    (void)state;
     struct stat st;
     struct replicas *rs = start();
     const struct journal_counts *counts = writer_counts(rs, 0);
@@ -169,9 +163,8 @@ static void a_full_journal_refuses_nobody_and_stays_in_its_bounds(void **state)
     replicas_close(rs);
 }
 
-static void half_of_the_open_files_stay_free_of_it(void **state)
+JOURNAL_TEST(half_of_the_open_files_stay_free_of_it)
 {
-    (void)state;
     disk.options.open_files_max = 4;
     struct replicas *rs = start();
     const struct journal_counts *counts = writer_counts(rs, 0);
@@ -201,9 +194,8 @@ static bool owner_is_plain(void)
     return plain;
 }
 
-static void a_clean_stop_leaves_nothing_of_it(void **state)
+JOURNAL_TEST(a_clean_stop_leaves_nothing_of_it)
 {
-    (void)state;
     struct replicas *rs = start();
     int64_t end = journaled(rs, leader(rs, 0));
     replicas_note_cluster(rs, SLICE("some-cluster"));
@@ -221,9 +213,8 @@ static void a_clean_stop_leaves_nothing_of_it(void **state)
 
 /* --- Old entries --- */
 
-static void a_truncation_is_not_undone(void **state)
+JOURNAL_TEST(a_truncation_is_not_undone)
 {
-    (void)state;
     struct replicas *rs = start();
     struct replica *r = leader(rs, 0);
     int64_t end = journaled(rs, r);
@@ -237,9 +228,8 @@ static void a_truncation_is_not_undone(void **state)
     replicas_close(rs);
 }
 
-static void a_segment_that_is_set_aside_has_all_its_records(void **state)
+JOURNAL_TEST(a_segment_that_is_set_aside_has_all_its_records)
 {
-    (void)state;
     char aside[FS_PATH_MAX];
     struct surveyed found;
     struct log_config config = log_config_default();
@@ -255,9 +245,8 @@ static void a_segment_that_is_set_aside_has_all_its_records(void **state)
     assert_int_equal(found.end.end_offset, end);
 }
 
-static void a_new_log_of_the_same_name_gets_none_of_them(void **state)
+JOURNAL_TEST(a_new_log_of_the_same_name_gets_none_of_them)
 {
-    (void)state;
     struct replicas *rs = start();
     for (int i = 0; i < 5; i++)
         journaled(rs, leader(rs, 0));
@@ -270,9 +259,8 @@ static void a_new_log_of_the_same_name_gets_none_of_them(void **state)
     replicas_close(rs);
 }
 
-static void a_move_there_and_back_is_not_undone(void **state)
+JOURNAL_TEST(a_move_there_and_back_is_not_undone)
 {
-    (void)state;
     disk.options.log_dirs_count = 2;
     struct replicas *rs = start();
     struct replica *r = leader(rs, 0);
@@ -312,9 +300,8 @@ static int sync_after_a_write_back(void *arg, struct fs_file file)
     return count_sync(arg, file);
 }
 
-static void only_a_drain_in_a_hurry_writes_ahead_and_each_syncs_all(void **state)
+JOURNAL_TEST(only_a_drain_in_a_hurry_writes_ahead_and_each_syncs_all)
 {
-    (void)state;
     enum { SEGMENTS = 70 };
     for (int threads = 1; threads <= 2; threads++) {
         struct fs fs = fs_real;
@@ -346,9 +333,8 @@ static void note_write_back(void *arg, struct fs_file file)
     count_write_back(arg, file);
 }
 
-static void only_segments_with_many_new_bytes_are_written_behind(void **state)
+JOURNAL_TEST(only_segments_with_many_new_bytes_are_written_behind)
 {
-    (void)state;
     struct stat st;
     written_back = 0;
     disk.fs.write_back = note_write_back;
@@ -373,9 +359,8 @@ static int64_t cleaned_of(struct replica *r)
     return cleaned;
 }
 
-static void a_compacted_segment_is_not_written_over(void **state)
+JOURNAL_TEST(a_compacted_segment_is_not_written_over)
 {
-    (void)state;
     struct stat before, after;
     struct partition_config config = config_alone();
     disk.options.cleaner = (struct cleaner_options){
@@ -403,9 +388,8 @@ static void a_compacted_segment_is_not_written_over(void **state)
 
 /* --- Failures --- */
 
-static void a_failed_sync_of_a_segment_keeps_its_entries(void **state)
+JOURNAL_TEST(a_failed_sync_of_a_segment_keeps_its_entries)
 {
-    (void)state;
     struct replicas *rs = start();
     int64_t end = journaled(rs, leader(rs, 0));
     gate_fail(-EIO);
@@ -422,9 +406,8 @@ static void a_failed_sync_of_a_segment_keeps_its_entries(void **state)
     replicas_close(rs);
 }
 
-static void after_a_failed_sync_of_the_journal_the_segments_are_synced(void **state)
+JOURNAL_TEST(after_a_failed_sync_of_the_journal_the_segments_are_synced)
 {
-    (void)state;
     gate.of = JOURNAL_FILE;
     struct replicas *rs = start();
     int64_t quiet_end = journaled(rs, leader(rs, 1));
@@ -475,9 +458,8 @@ static void assert_doubted(int64_t end_offset)
     replicas_close(rs);
 }
 
-static void a_torn_last_block_is_no_damage(void **state)
+JOURNAL_TEST(a_torn_last_block_is_no_damage)
 {
-    (void)state;
     int64_t end = three_blocks();
     flip(3 * JOURNAL_UNIT + 60);
     struct replicas *rs = start();
@@ -515,9 +497,8 @@ static int64_t large_commit(struct replicas *rs, int partitions)
     return position;
 }
 
-static void any_block_of_the_last_commit_may_be_torn(void **state)
+JOURNAL_TEST(any_block_of_the_last_commit_may_be_torn)
 {
-    (void)state;
     gate.of = JOURNAL_FILE;
     disk.options.journal.bytes = 8 * JOURNAL_BYTES;
     struct replicas *rs = start();
@@ -531,9 +512,8 @@ static void any_block_of_the_last_commit_may_be_torn(void **state)
     replicas_close(rs);
 }
 
-static void a_block_of_the_largest_size_is_replayed(void **state)
+JOURNAL_TEST(a_block_of_the_largest_size_is_replayed)
 {
-    (void)state;
     gate.of = JOURNAL_FILE;
     disk.options.journal.bytes = 64 * JOURNAL_BYTES;
     disk.options.open_files_max = 700;
@@ -548,33 +528,29 @@ static void a_block_of_the_largest_size_is_replayed(void **state)
     replicas_close(rs);
 }
 
-static void a_damaged_block_before_it_is_reported(void **state)
+JOURNAL_TEST(a_damaged_block_before_it_is_reported)
 {
-    (void)state;
     int64_t end = three_blocks();
     flip(2 * JOURNAL_UNIT + 60);
     assert_doubted(end - 2);
 }
 
-static void a_damaged_header_is_reported_and_the_blocks_are_used(void **state)
+JOURNAL_TEST(a_damaged_header_is_reported_and_the_blocks_are_used)
 {
-    (void)state;
     int64_t end = three_blocks();
     flip(10);
     assert_doubted(end);
 }
 
-static void a_journal_that_is_cut_short_is_reported(void **state)
+JOURNAL_TEST(a_journal_that_is_cut_short_is_reported)
 {
-    (void)state;
     int64_t end = three_blocks();
     assert_int_equal(truncate(in_first(JOURNAL_FILE), 3 * JOURNAL_UNIT), 0);
     assert_doubted(end - 1);
 }
 
-static void a_missing_journal_is_reported(void **state)
+JOURNAL_TEST(a_missing_journal_is_reported)
 {
-    (void)state;
     int64_t end = three_blocks();
     assert_int_equal(unlink(in_first(JOURNAL_FILE)), 0);
     assert_doubted(end - 3);
@@ -595,9 +571,8 @@ static int open_beside_a_node(void *arg, const char *path, enum fs_open_mode mod
     return err;
 }
 
-static void a_log_that_changes_during_the_comparison_lacks_nothing(void **state)
+JOURNAL_TEST(a_log_that_changes_during_the_comparison_lacks_nothing)
 {
-    (void)state;
     struct fs fs = fs_real;
     fs.open = open_beside_a_node;
     (void)three_blocks();
@@ -605,17 +580,15 @@ static void a_log_that_changes_during_the_comparison_lacks_nothing(void **state)
     assert_int_equal(has_more(&fs, folders[0]), 0);
 }
 
-static void a_comparison_fails_if_the_header_is_damaged(void **state)
+JOURNAL_TEST(a_comparison_fails_if_the_header_is_damaged)
 {
-    (void)state;
     (void)three_blocks();
     flip(10);
     assert_int_equal(has_more(&fs_real, folders[0]), -EBADMSG);
 }
 
-static void a_checkpoint_tells_of_a_lost_last_block(void **state)
+JOURNAL_TEST(a_checkpoint_tells_of_a_lost_last_block)
 {
-    (void)state;
     struct replicas *rs = start();
     journaled(rs, leader(rs, 0));
     assert_true(checkpoints_write(rs));
@@ -669,7 +642,7 @@ static int64_t a_life(struct replicas *rs, bool crash)
 #define ERRORS_TRIED ((int)ARRAY_COUNT(FAIL_ERRORS))
 #endif
 
-static void no_single_failure_loses_what_was_acknowledged(void **state)
+JOURNAL_TEST(no_single_failure_loses_what_was_acknowledged)
 {
     for (int kind = 0; kind < 2 * ERRORS_TRIED; kind++)
         for (int step = 0, failed = true; failed; step++) {
@@ -686,39 +659,4 @@ static void no_single_failure_loses_what_was_acknowledged(void **state)
             assert_int_equal(journal_teardown(state), 0);
             assert_int_equal(journal_setup(state), 0);
         }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        JOURNAL_TEST(one_sync_makes_the_appends_of_all_partitions_durable),
-        JOURNAL_TEST(a_replay_joins_the_entries_of_a_segment_and_tells_an_error),
-        JOURNAL_TEST(a_file_system_without_direct_writes_gets_ordinary_ones),
-        JOURNAL_TEST(a_quiet_folder_has_no_journal),
-        JOURNAL_TEST(a_large_append_is_written_once),
-        JOURNAL_TEST(a_full_journal_refuses_nobody_and_stays_in_its_bounds),
-        JOURNAL_TEST(half_of_the_open_files_stay_free_of_it),
-        JOURNAL_TEST(a_clean_stop_leaves_nothing_of_it),
-        JOURNAL_TEST(a_truncation_is_not_undone),
-        JOURNAL_TEST(a_segment_that_is_set_aside_has_all_its_records),
-        JOURNAL_TEST(a_new_log_of_the_same_name_gets_none_of_them),
-        JOURNAL_TEST(a_move_there_and_back_is_not_undone),
-        JOURNAL_TEST(only_segments_with_many_new_bytes_are_written_behind),
-        JOURNAL_TEST(only_a_drain_in_a_hurry_writes_ahead_and_each_syncs_all),
-        JOURNAL_TEST(a_compacted_segment_is_not_written_over),
-        JOURNAL_TEST(a_failed_sync_of_a_segment_keeps_its_entries),
-        JOURNAL_TEST(after_a_failed_sync_of_the_journal_the_segments_are_synced),
-        JOURNAL_TEST(a_torn_last_block_is_no_damage),
-        JOURNAL_TEST(any_block_of_the_last_commit_may_be_torn),
-        JOURNAL_TEST(a_block_of_the_largest_size_is_replayed),
-        JOURNAL_TEST(a_damaged_block_before_it_is_reported),
-        JOURNAL_TEST(a_damaged_header_is_reported_and_the_blocks_are_used),
-        JOURNAL_TEST(a_journal_that_is_cut_short_is_reported),
-        JOURNAL_TEST(a_missing_journal_is_reported),
-        JOURNAL_TEST(a_log_that_changes_during_the_comparison_lacks_nothing),
-        JOURNAL_TEST(a_comparison_fails_if_the_header_is_damaged),
-        JOURNAL_TEST(a_checkpoint_tells_of_a_lost_last_block),
-        JOURNAL_TEST(no_single_failure_loses_what_was_acknowledged),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,23 +1,18 @@
 /* The pure parts of the journal. */
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <string.h>
-
-#include <cmocka.h>
 
 #include "proto/base/crc32c.h"
 #include "proto/base/rng.h"
 #include "proto/wire.h"
 #include "replication/journal/format.h"
 #include "replication/journal/ring.h"
+#include "tests/unit/unit.h"
 
 #define UNITS 40
 
-static void a_block_never_takes_the_room_of_one_that_counts(void **state)
+TEST(a_block_never_takes_the_room_of_one_that_counts)
 {
-    (void)state;
     int64_t owners[UNITS] = {0}; /* the number of the block in each unit */
     struct ring r, then = {0};
     struct rng rng;
@@ -46,9 +41,8 @@ static void a_block_never_takes_the_room_of_one_that_counts(void **state)
     assert_true(wraps > 100 && refusals > 100);
 }
 
-static void a_drain_is_due_when_it_is_half_full_or_old(void **state)
+TEST(a_drain_is_due_when_it_is_half_full_or_old)
 {
-    (void)state;
     struct ring r;
     ring_init(&r, 8, 800);
     assert_int_equal(ring_drain_due_ms(&r), INT64_MAX);
@@ -64,9 +58,8 @@ static void a_drain_is_due_when_it_is_half_full_or_old(void **state)
     assert_int_equal(ring_drainers(&r), RING_DRAINERS_MAX);
 }
 
-static void only_flushes_in_a_short_time_demand_a_journal(void **state)
+TEST(only_flushes_in_a_short_time_demand_a_journal)
 {
-    (void)state;
     struct ring_demand d = {0};
     for (int i = 1; i < 100; i++)
         assert_false(ring_is_demanded(&d, 1, 3, i * 2500));
@@ -75,9 +68,8 @@ static void only_flushes_in_a_short_time_demand_a_journal(void **state)
     assert_true(ring_is_demanded(&d, 1, 3, 1000002));
 }
 
-static void no_bit_of_a_block_changes_unnoticed(void **state)
+TEST(no_bit_of_a_block_changes_unnoticed)
 {
-    (void)state;
     struct journal_header h = {.id = 77, .first_number = 5};
     struct journal_entry entry = {SLICE("t-0"), 78, 100, 4000, SLICE("batches")}, found;
     struct buffer block = {0};
@@ -106,9 +98,8 @@ static void no_bit_of_a_block_changes_unnoticed(void **state)
     buffer_deinit(&block);
 }
 
-static void a_later_version_is_not_taken_for_damage(void **state)
+TEST(a_later_version_is_not_taken_for_damage)
 {
-    (void)state;
     uint8_t bytes[JOURNAL_HEADER_SIZE];
     struct journal_header h = {1, 2, 3};
     journal_header_encode(&h, bytes);
@@ -121,9 +112,8 @@ static void a_later_version_is_not_taken_for_damage(void **state)
     assert_int_equal(journal_header_decode(slice_of(bytes, sizeof(bytes)), &h), 0);
 }
 
-static void only_blocks_of_the_newest_commit_may_be_missing(void **state)
+TEST(only_blocks_of_the_newest_commit_may_be_missing)
 {
-    (void)state;
     assert_true(journal_is_whole(4, NULL, 0));
     assert_true(journal_is_whole(4, (struct journal_numbers[]){{6, 6}, {4, 4}, {5, 5}, {5, 5}}, 4));
     assert_false(journal_is_whole(4, (struct journal_numbers[]){{6, 6}, {4, 4}}, 2));
@@ -131,17 +121,4 @@ static void only_blocks_of_the_newest_commit_may_be_missing(void **state)
     assert_true(journal_is_whole(4, (struct journal_numbers[]){{4, 4}, {6, 5}, {8, 5}}, 3));
     assert_false(journal_is_whole(4, (struct journal_numbers[]){{4, 4}, {6, 5}, {7, 7}}, 3));
     assert_false(journal_is_whole(4, (struct journal_numbers[]){{4, 4}, {5, 4}, {7, 7}}, 3));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_block_never_takes_the_room_of_one_that_counts),
-        cmocka_unit_test(a_drain_is_due_when_it_is_half_full_or_old),
-        cmocka_unit_test(only_flushes_in_a_short_time_demand_a_journal),
-        cmocka_unit_test(no_bit_of_a_block_changes_unnoticed),
-        cmocka_unit_test(a_later_version_is_not_taken_for_damage),
-        cmocka_unit_test(only_blocks_of_the_newest_commit_may_be_missing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

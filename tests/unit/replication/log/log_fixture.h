@@ -5,18 +5,15 @@
 #pragma once
 
 #include <errno.h>
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
-
 #include "proto/base/logging.h"
 #include "proto/records.h"
 #include "replication/log/log_internal.h"
+#include "tests/unit/unit.h"
 
 #define FILES_MAX 256
 #define OPEN_MAX  3 /* so few that files are closed and reopened all the time */
@@ -199,7 +196,7 @@ static inline int folder_teardown(void **state)
     return log_remove_folder(&fs_real, test_folder);
 }
 
-#define LOG_TEST(name) cmocka_unit_test_setup_teardown(name, folder_setup, folder_teardown)
+#define LOG_TEST(name) TEST_WITH(name, folder_setup, folder_teardown)
 
 /* --- Batches --- */
 

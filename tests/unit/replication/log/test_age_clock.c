@@ -1,28 +1,21 @@
 /* A forward jump of the wall clock makes nothing older until an hour has passed. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "replication/log/cleanup/age_clock.h"
+#include "tests/unit/unit.h"
 
 #define HOUR_MS (INT64_C(3600) * 1000)
 #define YEAR_MS (365 * 24 * HOUR_MS)
 #define WALL_MS (50 * YEAR_MS)
 
-static void it_follows_small_steps_and_steps_back(void **state)
+TEST(it_follows_small_steps_and_steps_back)
 {
-    (void)state;
     struct age_clock c = {0};
     assert_int_equal(age_clock_ms(&c, 1000, WALL_MS), WALL_MS);
     assert_int_equal(age_clock_ms(&c, 2000, WALL_MS + 30000), WALL_MS + 30000);
     assert_int_equal(age_clock_ms(&c, 3000, WALL_MS - YEAR_MS), WALL_MS - YEAR_MS);
 }
 
-static void a_jump_forward_counts_after_an_hour(void **state)
+TEST(a_jump_forward_counts_after_an_hour)
 {
-    (void)state;
     struct age_clock c = {0};
     assert_int_equal(age_clock_ms(&c, 0, WALL_MS), WALL_MS);
     assert_int_equal(age_clock_ms(&c, 10, WALL_MS + YEAR_MS + 10), WALL_MS + 10);
@@ -32,9 +25,8 @@ static void a_jump_forward_counts_after_an_hour(void **state)
                      WALL_MS + YEAR_MS + now_ms);
 }
 
-static void a_jump_that_is_put_right_never_counts(void **state)
+TEST(a_jump_that_is_put_right_never_counts)
 {
-    (void)state;
     struct age_clock c = {0};
     assert_int_equal(age_clock_ms(&c, 0, WALL_MS), WALL_MS);
     assert_int_equal(age_clock_ms(&c, 10, WALL_MS + YEAR_MS), WALL_MS + 10);
@@ -43,9 +35,8 @@ static void a_jump_that_is_put_right_never_counts(void **state)
     assert_int_equal(age_clock_ms(&c, now_ms, WALL_MS + YEAR_MS), WALL_MS + now_ms);
 }
 
-static void a_stamp_waits_with_steps_back_too(void **state)
+TEST(a_stamp_waits_with_steps_back_too)
 {
-    (void)state;
     struct age_clock c = {0};
     assert_int_equal(stamp_clock_ms(&c, 0, WALL_MS), WALL_MS);
     assert_int_equal(stamp_clock_ms(&c, 10, WALL_MS - 30000), WALL_MS - 30000);
@@ -55,15 +46,4 @@ static void a_stamp_waits_with_steps_back_too(void **state)
     int64_t now_ms = HOUR_MS + 50;
     assert_int_equal(stamp_clock_ms(&c, 50, WALL_MS - YEAR_MS), WALL_MS + 10);
     assert_int_equal(stamp_clock_ms(&c, now_ms, WALL_MS - YEAR_MS), WALL_MS - YEAR_MS);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_follows_small_steps_and_steps_back),
-        cmocka_unit_test(a_jump_forward_counts_after_an_hour),
-        cmocka_unit_test(a_jump_that_is_put_right_never_counts),
-        cmocka_unit_test(a_stamp_waits_with_steps_back_too),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -122,9 +122,8 @@ static struct log *filled(const struct log_config *config)
     return log;
 }
 
-static void only_the_newest_of_each_key_stays(void **state)
+LOG_TEST(only_the_newest_of_each_key_stays)
 {
-    (void)state;
     struct log_config config = compacted();
     struct log *log = filled(&config);
     int64_t active = log_active(log)->base_offset;
@@ -145,9 +144,8 @@ static void only_the_newest_of_each_key_stays(void **state)
     }
 }
 
-static void nothing_at_or_above_the_high_watermark_is_touched(void **state)
+LOG_TEST(nothing_at_or_above_the_high_watermark_is_touched)
 {
-    (void)state;
     struct log_config config = compacted();
     struct log *log = filled(&config);
     int64_t end = log->segments.items[1]->end_offset;
@@ -175,9 +173,8 @@ static void roll_and_compact(struct log *log, int64_t now_ms)
 }
 
 /* A delete horizon makes each record of its batch longer. */
-static void a_segment_that_grows_by_compaction_loses_its_old_values_too(void **state)
+LOG_TEST(a_segment_that_grows_by_compaction_loses_its_old_values_too)
 {
-    (void)state;
     struct log_config config = compacted();
     struct log *log = open_new(&config);
     struct batch_builder b;
@@ -200,9 +197,8 @@ static void a_segment_that_grows_by_compaction_loses_its_old_values_too(void **s
     log_close(log);
 }
 
-static void purges_are_remembered_and_a_lost_note_errs_on_the_safe_side(void **state)
+LOG_TEST(purges_are_remembered_and_a_lost_note_errs_on_the_safe_side)
 {
-    (void)state;
     struct log_config config = compacted();
     struct log *log = filled(&config);
     char path[FS_PATH_MAX];
@@ -227,9 +223,8 @@ static void purges_are_remembered_and_a_lost_note_errs_on_the_safe_side(void **s
     }
 }
 
-static void young_segments_wait(void **state)
+LOG_TEST(young_segments_wait)
 {
-    (void)state;
     struct log_config config = compacted();
     config.min_compaction_lag_ms = 600;
     struct log *log = filled(&config);
@@ -244,9 +239,8 @@ static void young_segments_wait(void **state)
     log_close(log);
 }
 
-static void tombstones_stay_for_a_while(void **state)
+LOG_TEST(tombstones_stay_for_a_while)
 {
-    (void)state;
     struct log_config config = compacted();
     struct log *log = open_new(&config);
     append_key(log, 1, "old");
@@ -269,9 +263,8 @@ static void tombstones_stay_for_a_while(void **state)
     log_close(log);
 }
 
-static void the_longest_delays_do_not_wrap_around(void **state)
+LOG_TEST(the_longest_delays_do_not_wrap_around)
 {
-    (void)state;
     struct log_config config = compacted();
     config.delete_retention_ms = config.file_delete_delay_ms = INT64_MAX;
     struct log *log = open_new(&config);
@@ -295,9 +288,8 @@ static void the_longest_delays_do_not_wrap_around(void **state)
     log_close(log);
 }
 
-static void the_map_is_bounded_and_rounds_go_on(void **state)
+LOG_TEST(the_map_is_bounded_and_rounds_go_on)
 {
-    (void)state;
     struct log_config config = compacted();
     struct log *log = open_new(&config);
     for (int i = 0; i < 200; i++)
@@ -318,9 +310,8 @@ static void the_map_is_bounded_and_rounds_go_on(void **state)
     log_close(log);
 }
 
-static void a_truncation_gives_the_round_up(void **state)
+LOG_TEST(a_truncation_gives_the_round_up)
 {
-    (void)state;
     struct log_config config = compacted();
     struct log *log = filled(&config);
     struct compact_stats stats;
@@ -337,9 +328,8 @@ static void a_truncation_gives_the_round_up(void **state)
     log_close(log);
 }
 
-static void what_was_cut_off_under_a_round_is_no_damage(void **state)
+LOG_TEST(what_was_cut_off_under_a_round_is_no_damage)
 {
-    (void)state;
     struct log_config config = compacted();
     struct log *log = filled(&config);
     struct compact_stats stats;
@@ -352,9 +342,8 @@ static void what_was_cut_off_under_a_round_is_no_damage(void **state)
     log_close(log);
 }
 
-static void damage_is_found_and_nothing_is_lost(void **state)
+LOG_TEST(damage_is_found_and_nothing_is_lost)
 {
-    (void)state;
     struct log_config config = compacted();
     struct log *log = filled(&config);
     char path[FS_PATH_MAX];
@@ -372,9 +361,8 @@ static void damage_is_found_and_nothing_is_lost(void **state)
     log_close(log);
 }
 
-static void readers_of_old_segments_are_not_disturbed(void **state)
+LOG_TEST(readers_of_old_segments_are_not_disturbed)
 {
-    (void)state;
     struct log_config config = compacted();
     struct log *log = filled(&config);
     struct log_read_limits limits = {.end_offset = 100, .bytes_max = 700, .at_least_one = true};
@@ -465,15 +453,13 @@ static void each_step_fails(const int *errors, int count, bool lasting)
     }
 }
 
-static void a_crash_at_any_step_leaves_the_old_or_the_new(void **state)
+FAIL_ONCE_TEST(a_crash_at_any_step_leaves_the_old_or_the_new)
 {
-    (void)state;
     each_step_fails(FAIL_ERRORS, 1, true);
 }
 
-static void one_failed_operation_leaves_the_old_or_the_new(void **state)
+FAIL_ONCE_TEST(one_failed_operation_leaves_the_old_or_the_new)
 {
-    (void)state;
     each_step_fails(FAIL_ERRORS, ARRAY_COUNT(FAIL_ERRORS), false);
 }
 
@@ -497,9 +483,8 @@ static int die_behind_the_note(struct log_config *config, int at, struct content
     return at - 1;
 }
 
-static void a_swap_is_finished_though_an_opening_fails(void **state)
+FAIL_ONCE_TEST(a_swap_is_finished_though_an_opening_fails)
 {
-    (void)state;
     struct log_config config = compacted();
     struct content before;
     int noted_at = die_behind_the_note(&config, 0, &before);
@@ -535,9 +520,8 @@ static void put_note(const struct log *log, const char *without)
         assert_int_equal(unlink(without), 0);
 }
 
-static void a_note_whose_new_segment_is_gone_removes_nothing(void **state)
+LOG_TEST(a_note_whose_new_segment_is_gone_removes_nothing)
 {
-    (void)state;
     struct log_config config = compacted();
     struct log *log = filled(&config);
     struct content before = read_content(log);
@@ -555,27 +539,4 @@ static void a_note_whose_new_segment_is_gone_removes_nothing(void **state)
     for (int starts = 0; starts < 2; starts++)
         assert_int_equal(log_open(test_folder, &faults.fs, &config, UUID_ZERO, true, 100, 0, &log),
                          ERR_CORRUPT_MESSAGE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(only_the_newest_of_each_key_stays),
-        LOG_TEST(nothing_at_or_above_the_high_watermark_is_touched),
-        LOG_TEST(young_segments_wait),
-        LOG_TEST(a_segment_that_grows_by_compaction_loses_its_old_values_too),
-        LOG_TEST(purges_are_remembered_and_a_lost_note_errs_on_the_safe_side),
-        LOG_TEST(tombstones_stay_for_a_while),
-        LOG_TEST(the_longest_delays_do_not_wrap_around),
-        LOG_TEST(the_map_is_bounded_and_rounds_go_on),
-        LOG_TEST(a_truncation_gives_the_round_up),
-        LOG_TEST(what_was_cut_off_under_a_round_is_no_damage),
-        LOG_TEST(damage_is_found_and_nothing_is_lost),
-        LOG_TEST(readers_of_old_segments_are_not_disturbed),
-        FAIL_ONCE_TEST(a_swap_is_finished_though_an_opening_fails),
-        LOG_TEST(a_note_whose_new_segment_is_gone_removes_nothing),
-        FAIL_ONCE_TEST(a_crash_at_any_step_leaves_the_old_or_the_new),
-        FAIL_ONCE_TEST(one_failed_operation_leaves_the_old_or_the_new),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -40,9 +40,10 @@ static void assert_end(int32_t asked, int64_t log_end, int32_t epoch, int64_t en
     assert_int_equal(got_end, end);
 }
 
-static void writes_kafkas_format_and_reads_it_back(void **state)
+#define EPOCHS_TEST(name) TEST_WITH(name, setup, teardown)
+
+EPOCHS_TEST(writes_kafkas_format_and_reads_it_back)
 {
-    (void)state;
     begin(0, 0);
     begin(3, 6400);
     assert_file("0\n2\n0 0\n3 6400\n");
@@ -53,9 +54,8 @@ static void writes_kafkas_format_and_reads_it_back(void **state)
     assert_int_equal(epochs_latest(&e, NULL), 3);
 }
 
-static void answers_the_largest_epoch_not_above_the_asked(void **state)
+EPOCHS_TEST(answers_the_largest_epoch_not_above_the_asked)
 {
-    (void)state;
     assert_end(5, 0, -1, -1);
     begin(2, 10);
     begin(5, 20);
@@ -66,9 +66,8 @@ static void answers_the_largest_epoch_not_above_the_asked(void **state)
     assert_end(9, 30, 5, 30);
 }
 
-static void an_election_without_records_is_replaced_by_the_next(void **state)
+EPOCHS_TEST(an_election_without_records_is_replaced_by_the_next)
 {
-    (void)state;
     begin(1, 0);
     for (int32_t epoch = 2; epoch < 50; epoch++)
         begin(epoch, 7);
@@ -76,9 +75,8 @@ static void an_election_without_records_is_replaced_by_the_next(void **state)
     assert_end(20, 7, 1, 7);
 }
 
-static void truncates_at_both_ends(void **state)
+EPOCHS_TEST(truncates_at_both_ends)
 {
-    (void)state;
     begin(1, 0);
     begin(2, 10);
     begin(3, 20);
@@ -95,9 +93,8 @@ static void truncates_at_both_ends(void **state)
     assert_file("0\n0\n");
 }
 
-static void a_change_that_cannot_be_stored_did_not_happen(void **state)
+EPOCHS_TEST(a_change_that_cannot_be_stored_did_not_happen)
 {
-    (void)state;
     begin(1, 0);
     begin(2, 10);
     for (int kind = 0; kind < 2; kind++) {
@@ -112,9 +109,8 @@ static void a_change_that_cannot_be_stored_did_not_happen(void **state)
     }
 }
 
-static void what_is_no_checkpoint_is_refused(void **state)
+EPOCHS_TEST(what_is_no_checkpoint_is_refused)
 {
-    (void)state;
     static const char *const texts[] = {
         "",
         "1\n0\n",
@@ -138,19 +134,4 @@ static void what_is_no_checkpoint_is_refused(void **state)
             assert_int_equal(err, -EBADMSG);
         assert_int_equal(e.entries.count, 0);
     }
-}
-
-#define EPOCHS_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        EPOCHS_TEST(writes_kafkas_format_and_reads_it_back),
-        EPOCHS_TEST(answers_the_largest_epoch_not_above_the_asked),
-        EPOCHS_TEST(an_election_without_records_is_replaced_by_the_next),
-        EPOCHS_TEST(truncates_at_both_ends),
-        EPOCHS_TEST(a_change_that_cannot_be_stored_did_not_happen),
-        EPOCHS_TEST(what_is_no_checkpoint_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -290,9 +290,8 @@ static void damage_in_each_way(struct file *file, int how, int step)
     }
 }
 
-static void no_damage_to_one_file_gives_a_wrong_answer(void **state)
+LOG_TEST(no_damage_to_one_file_gives_a_wrong_answer)
 {
-    (void)state;
     char in_memory[] = "/dev/shm/millrace-log-XXXXXX"; /* it makes many thousands of files */
     if (mkdtemp(in_memory) != NULL && rmdir(test_folder) == 0)
         snprintf(test_folder, sizeof(test_folder), "%s", in_memory);
@@ -324,10 +323,4 @@ static void no_damage_to_one_file_gives_a_wrong_answer(void **state)
         buffer_deinit(&whole.files[i].bytes);
         buffer_deinit(&older.files[i].bytes);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {LOG_TEST(no_damage_to_one_file_gives_a_wrong_answer)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

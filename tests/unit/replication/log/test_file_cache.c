@@ -46,17 +46,17 @@ static bool is_open(int i)
     return files[i].file.fd >= 0;
 }
 
-static void the_file_used_least_recently_is_closed(void **state)
+#define CACHE_TEST(name) TEST_WITH(name, cache_setup, cache_teardown)
+
+CACHE_TEST(the_file_used_least_recently_is_closed)
 {
-    (void)state;
     use(0), use(1), use(2), use(0), use(3);
     assert_true(is_open(0) && !is_open(1) && is_open(2) && is_open(3));
     assert_int_equal(file_cache_open_count(faults.fs.files), OPEN_MAX);
 }
 
-static void files_in_use_stay_open(void **state)
+CACHE_TEST(files_in_use_stay_open)
 {
-    (void)state;
     for (int i = 0; i < 5; i++)
         acquire(i);
     acquire(0);
@@ -69,9 +69,8 @@ static void files_in_use_stay_open(void **state)
     file_cache_release(faults.fs.files, &files[0]);
 }
 
-static void unsynced_bytes_are_synced_before_the_file_is_closed(void **state)
+CACHE_TEST(unsynced_bytes_are_synced_before_the_file_is_closed)
 {
-    (void)state;
     acquire(0);
     file_cache_wrote(faults.fs.files, &files[0]);
     file_cache_release(faults.fs.files, &files[0]);
@@ -88,9 +87,8 @@ static void unsynced_bytes_are_synced_before_the_file_is_closed(void **state)
     assert_int_equal(faults.syncs, 1);
 }
 
-static void an_error_of_that_sync_is_not_lost(void **state)
+CACHE_TEST(an_error_of_that_sync_is_not_lost)
 {
-    (void)state;
     for (int i = 0; i < 3; i++) {
         acquire(i);
         file_cache_wrote(faults.fs.files, &files[i]);
@@ -108,15 +106,12 @@ static void an_error_of_that_sync_is_not_lost(void **state)
     file_cache_release(faults.fs.files, &files[1]);
 }
 
-static void a_missing_file_leaves_nothing_behind(void **state)
+CACHE_TEST(a_missing_file_leaves_nothing_behind)
 {
-    (void)state;
     assert_int_equal(file_cache_acquire(faults.fs.files, &files[0], path_of(77)), -ENOENT);
     assert_int_equal(file_cache_open_count(faults.fs.files), 0);
     use(0);
 }
-
-#define CACHE_TEST(name) cmocka_unit_test_setup_teardown(name, cache_setup, cache_teardown)
 
 /* --- While another thread syncs file 0 --- */
 
@@ -176,21 +171,18 @@ static void hears_of_the_error_of(void *(*syncs)(void *))
     assert_int_equal(err, -EIO);
 }
 
-static void a_flush_hears_of_the_error_of_an_eviction(void **state)
+CACHE_TEST(a_flush_hears_of_the_error_of_an_eviction)
 {
-    (void)state;
     hears_of_the_error_of(use_another);
 }
 
-static void a_truncation_hears_of_the_error_of_a_flush(void **state)
+CACHE_TEST(a_truncation_hears_of_the_error_of_a_flush)
 {
-    (void)state;
     hears_of_the_error_of(flush_it);
 }
 
-static void a_removed_file_is_closed_by_the_thread_that_syncs_it(void **state)
+CACHE_TEST(a_removed_file_is_closed_by_the_thread_that_syncs_it)
 {
-    (void)state;
     pthread_t thread = sync_begin(use_another, 60000);
     struct fs_file file = files[0].file;
     file_cache_remove(faults.fs.files, &files[0]);
@@ -227,9 +219,8 @@ static int sync_nothing(void *arg, struct fs_file file)
     return (int)MIN(fs_real.size(arg, file), (int64_t)0);
 }
 
-static void threads_use_files_while_others_are_evicted(void **state)
+CACHE_TEST(threads_use_files_while_others_are_evicted)
 {
-    (void)state;
     pthread_t threads[THREADS];
     struct fs fs = fs_real;
     fs.sync = sync_nothing;
@@ -246,20 +237,4 @@ static void threads_use_files_while_others_are_evicted(void **state)
         file_cache_remove(small, f);
     }
     file_cache_unref(small);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CACHE_TEST(the_file_used_least_recently_is_closed),
-        CACHE_TEST(threads_use_files_while_others_are_evicted),
-        CACHE_TEST(files_in_use_stay_open),
-        CACHE_TEST(a_flush_hears_of_the_error_of_an_eviction),
-        CACHE_TEST(a_truncation_hears_of_the_error_of_a_flush),
-        CACHE_TEST(a_removed_file_is_closed_by_the_thread_that_syncs_it),
-        CACHE_TEST(unsynced_bytes_are_synced_before_the_file_is_closed),
-        CACHE_TEST(an_error_of_that_sync_is_not_lost),
-        CACHE_TEST(a_missing_file_leaves_nothing_behind),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -54,9 +54,8 @@ static void an_index_of(int key_size, struct slice bytes, const struct index_ent
     assert_int_equal(unlink(path_of("ours")), 0);
 }
 
-static void offset_and_time_index(void **state)
+LOG_TEST(offset_and_time_index)
 {
-    (void)state;
     /* Relative offset, position. */
     an_index_of(INDEX_OFFSET_KEY_SIZE,
                 BYTES("\x00\x00\x00\x09\x00\x00\x10\x04\x00\x00\x01\x13\x00\x01\x20\x08"),
@@ -68,9 +67,8 @@ static void offset_and_time_index(void **state)
                 (struct index_entry[]){{1700000000000, 4}, {1700000000005, 0x102}});
 }
 
-static void transaction_index(void **state)
+LOG_TEST(transaction_index)
 {
-    (void)state;
     /* Version, producer id, first offset, marker's offset, last stable offset. */
     struct slice bytes = BYTES("\x00\x00"
                                "\x00\x00\x00\x00\x00\x00\x03\xe8"
@@ -94,9 +92,8 @@ static void transaction_index(void **state)
     check("ours", bytes);
 }
 
-static void producer_snapshot(void **state)
+LOG_TEST(producer_snapshot)
 {
-    (void)state;
     /* Version, CRC, count; producer id, epoch, last sequence, last offset, offset delta, timestamp,
      * coordinator epoch, first offset of the open transaction. */
     struct slice bytes = BYTES("\x00\x01\x43\x48\x3d\x85\x00\x00\x00\x01"
@@ -127,9 +124,8 @@ static void producer_snapshot(void **state)
     check("ours", bytes);
 }
 
-static void partition_metadata(void **state)
+LOG_TEST(partition_metadata)
 {
-    (void)state;
     struct slice bytes = BYTES("version: 0\ntopic_id: AQIDBAUGBwgJCgsMDQ4PEA");
     int64_t made_ms;
     struct uuid id, wanted = {{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16}};
@@ -148,15 +144,4 @@ static void partition_metadata(void **state)
     check("partition.metadata", ours);
     assert_int_equal(partition_metadata_read(&fs_real, test_folder, &id, &made_ms), 0);
     assert_true(uuid_equal(id, wanted) && made_ms == 1766404183297);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(offset_and_time_index),
-        LOG_TEST(transaction_index),
-        LOG_TEST(producer_snapshot),
-        LOG_TEST(partition_metadata),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -19,9 +19,8 @@ static void path_of(const char *name, char path[512])
     snprintf(path, 512, "%s/%s", test_folder, name);
 }
 
-static void reads_short_only_at_the_end_and_writes_all_parts(void **state)
+LOG_TEST(reads_short_only_at_the_end_and_writes_all_parts)
 {
-    (void)state;
     char path[512], out[16] = "";
     struct fs_file file;
     path_of("a", path);
@@ -51,9 +50,8 @@ static int collect(void *arg, const char *name)
     return strcmp(name, "c") == 0 ? 7 : 0;
 }
 
-static void lists_in_byte_order_until_told_to_stop(void **state)
+LOG_TEST(lists_in_byte_order_until_told_to_stop)
 {
-    (void)state;
     static const char *const names[] = {"c", "B", "d", "a"};
     char path[512], seen[64] = "";
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
@@ -66,9 +64,8 @@ static void lists_in_byte_order_until_told_to_stop(void **state)
     assert_int_equal(fs_real.list(NULL, path, collect, seen), -ENOENT);
 }
 
-static void folders_are_made_once(void **state)
+LOG_TEST(folders_are_made_once)
 {
-    (void)state;
     char path[512];
     path_of("folder", path);
     assert_int_equal(fs_real.make_dir(NULL, path), 0);
@@ -80,9 +77,8 @@ static void folders_are_made_once(void **state)
     assert_true(fs_real.sync_dir(NULL, path) < 0);
 }
 
-static void a_text_is_old_or_new_never_half(void **state)
+LOG_TEST(a_text_is_old_or_new_never_half)
 {
-    (void)state;
     char path[512], *text;
     path_of("checkpoint", path);
     assert_int_equal(fs_read_text(&faults.fs, path, &text, 10), -ENOENT);
@@ -105,9 +101,8 @@ static void a_text_is_old_or_new_never_half(void **state)
     free(text);
 }
 
-static void folder_of_a_path(void **state)
+LOG_TEST(folder_of_a_path)
 {
-    (void)state;
     char folder[FS_PATH_MAX];
     fs_folder_of("/a/b/c", folder);
     assert_string_equal(folder, "/a/b");
@@ -115,16 +110,4 @@ static void folder_of_a_path(void **state)
     assert_string_equal(folder, "/");
     fs_folder_of("a", folder);
     assert_string_equal(folder, ".");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(reads_short_only_at_the_end_and_writes_all_parts),
-        LOG_TEST(lists_in_byte_order_until_told_to_stop),
-        LOG_TEST(folders_are_made_once),
-        LOG_TEST(a_text_is_old_or_new_never_half),
-        LOG_TEST(folder_of_a_path),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

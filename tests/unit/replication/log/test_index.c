@@ -14,9 +14,8 @@ static void add(int64_t key, int64_t value)
     assert_int_equal(index_append(&ix, (struct index_entry){key, value}), 0);
 }
 
-static void finds_the_floor_in_the_file_and_in_memory(void **state)
+LOG_TEST(finds_the_floor_in_the_file_and_in_memory)
 {
-    (void)state;
     for (int key_size = 4; key_size <= 8; key_size += 4) {
         open_index(key_size);
         assert_int_equal(index_forget(&ix), 0);
@@ -43,9 +42,8 @@ static void finds_the_floor_in_the_file_and_in_memory(void **state)
     }
 }
 
-static void truncates_in_the_file_and_in_memory(void **state)
+LOG_TEST(truncates_in_the_file_and_in_memory)
 {
-    (void)state;
     open_index(INDEX_OFFSET_KEY_SIZE);
     for (int64_t keep = 1200; keep >= 0; keep -= 75) {
         assert_int_equal(index_forget(&ix), 0);
@@ -66,9 +64,8 @@ static void truncates_in_the_file_and_in_memory(void **state)
     index_deinit(&ix);
 }
 
-static void disorder_is_not_added_and_not_loaded(void **state)
+LOG_TEST(disorder_is_not_added_and_not_loaded)
 {
-    (void)state;
     open_index(INDEX_OFFSET_KEY_SIZE);
     assert_int_equal(index_load(&ix, true), -ENOENT);
     add(10, 100);
@@ -91,9 +88,8 @@ static void disorder_is_not_added_and_not_loaded(void **state)
     index_deinit(&ix);
 }
 
-static void entries_stay_in_memory_while_the_disk_is_full(void **state)
+LOG_TEST(entries_stay_in_memory_while_the_disk_is_full)
 {
-    (void)state;
     open_index(INDEX_TIME_KEY_SIZE);
     faults.write_error = -ENOSPC;
     for (int64_t i = 1; i <= 1000; i++)
@@ -106,15 +102,4 @@ static void entries_stay_in_memory_while_the_disk_is_full(void **state)
     assert_int_equal(index_load(&ix, true), 0);
     assert_int_equal(ix.count, 1000);
     index_deinit(&ix);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(finds_the_floor_in_the_file_and_in_memory),
-        LOG_TEST(truncates_in_the_file_and_in_memory),
-        LOG_TEST(disorder_is_not_added_and_not_loaded),
-        LOG_TEST(entries_stay_in_memory_while_the_disk_is_full),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,9 +2,8 @@
 
 #include "proto/base/clock.h"
 
-static void appends_get_consecutive_offsets_and_are_read_from_any_offset(void **state)
+LOG_TEST(appends_get_consecutive_offsets_and_are_read_from_any_offset)
 {
-    (void)state;
     struct log_config config = small_segments();
     struct log *log = open_new(&config);
     for (int i = 0; i < 200; i++)
@@ -24,9 +23,8 @@ static void appends_get_consecutive_offsets_and_are_read_from_any_offset(void **
     log_close(log);
 }
 
-static void reading_stops_at_the_limit_and_at_batches(void **state)
+LOG_TEST(reading_stops_at_the_limit_and_at_batches)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     for (int i = 0; i < 100; i++)
@@ -53,9 +51,8 @@ static void reading_stops_at_the_limit_and_at_batches(void **state)
     log_close(log);
 }
 
-static void a_range_outlives_its_deleted_segment(void **state)
+LOG_TEST(a_range_outlives_its_deleted_segment)
 {
-    (void)state;
     struct log_config config = small_segments();
     config.retention_bytes = 0;
     config.file_delete_delay_ms = 0;
@@ -74,9 +71,8 @@ static void a_range_outlives_its_deleted_segment(void **state)
     out.range.release(out.range.owner);
 }
 
-static void flush_covers_what_was_appended_before_it_began_over_rolls(void **state)
+LOG_TEST(flush_covers_what_was_appended_before_it_began_over_rolls)
 {
-    (void)state;
     struct log_config config = small_segments();
     struct log *log = open_new(&config);
     append(log, 1, 0);
@@ -100,9 +96,8 @@ static void flush_covers_what_was_appended_before_it_began_over_rolls(void **sta
     log_close(log);
 }
 
-static void flush_that_began_before_a_truncation_does_not_count(void **state)
+LOG_TEST(flush_that_began_before_a_truncation_does_not_count)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     for (int i = 0; i < 10; i++)
@@ -118,9 +113,8 @@ static void flush_that_began_before_a_truncation_does_not_count(void **state)
     log_close(log);
 }
 
-static void failed_fsync_is_final(void **state)
+LOG_TEST(failed_fsync_is_final)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     append(log, 1, 0);
@@ -136,9 +130,8 @@ static void failed_fsync_is_final(void **state)
     log_close(log);
 }
 
-static void full_disk_refuses_appends_until_there_is_room(void **state)
+LOG_TEST(full_disk_refuses_appends_until_there_is_room)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     append(log, 3, 0);
@@ -157,9 +150,8 @@ static void full_disk_refuses_appends_until_there_is_room(void **state)
     log_close(log);
 }
 
-static void write_error_fails_the_log(void **state)
+LOG_TEST(write_error_fails_the_log)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     append(log, 3, 0);
@@ -175,9 +167,8 @@ static void write_error_fails_the_log(void **state)
     log_close(log);
 }
 
-static void uncut_partial_write_fails_the_log(void **state)
+LOG_TEST(uncut_partial_write_fails_the_log)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     int64_t offset;
@@ -193,9 +184,8 @@ static void uncut_partial_write_fails_the_log(void **state)
     log_close(log);
 }
 
-static void truncation_cuts_data_indexes_epochs_and_producers(void **state)
+LOG_TEST(truncation_cuts_data_indexes_epochs_and_producers)
 {
-    (void)state;
     struct log_config config = small_segments();
     for (int64_t cut = 0; cut <= 120; cut += 8) {
         struct log *log = open_new(&config);
@@ -237,9 +227,8 @@ static void truncation_cuts_data_indexes_epochs_and_producers(void **state)
     }
 }
 
-static void truncation_survives_a_power_cut_and_a_stale_recovery_point(void **state)
+LOG_TEST(truncation_survives_a_power_cut_and_a_stale_recovery_point)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     for (int i = 0; i < 20; i++)
@@ -256,9 +245,8 @@ static void truncation_survives_a_power_cut_and_a_stale_recovery_point(void **st
     log_close(log);
 }
 
-static void truncation_drops_empty_epochs_though_no_byte_is_cut(void **state)
+LOG_TEST(truncation_drops_empty_epochs_though_no_byte_is_cut)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     append(log, 5, 3);
@@ -275,9 +263,8 @@ static void truncation_drops_empty_epochs_though_no_byte_is_cut(void **state)
     log_close(log);
 }
 
-static void an_epoch_is_durable_with_its_first_record(void **state)
+LOG_TEST(an_epoch_is_durable_with_its_first_record)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     append(log, 5, 3);
@@ -298,9 +285,8 @@ static void an_epoch_is_durable_with_its_first_record(void **state)
     log_close(log);
 }
 
-static void follower_takes_batches_with_gaps_epochs_and_a_partial_tail(void **state)
+LOG_TEST(follower_takes_batches_with_gaps_epochs_and_a_partial_tail)
 {
-    (void)state;
     struct log_config config = small_segments();
     struct log *log = open_new(&config);
     struct buffer bytes = {0};
@@ -333,9 +319,8 @@ static void follower_takes_batches_with_gaps_epochs_and_a_partial_tail(void **st
     buffer_deinit(&bytes);
 }
 
-static void follower_refuses_a_damaged_batch_and_keeps_those_before(void **state)
+LOG_TEST(follower_refuses_a_damaged_batch_and_keeps_those_before)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     struct buffer bytes = {0};
@@ -353,9 +338,8 @@ static void follower_refuses_a_damaged_batch_and_keeps_those_before(void **state
     buffer_deinit(&bytes);
 }
 
-static void timestamps_are_found_by_record(void **state)
+LOG_TEST(timestamps_are_found_by_record)
 {
-    (void)state;
     for (int codec = 0; codec <= CODEC_ZSTD; codec++) {
         struct log_config config = small_segments();
         struct log *log = open_new(&config);
@@ -391,9 +375,8 @@ static void timestamps_are_found_by_record(void **state)
     }
 }
 
-static void raised_start_survives_restart_and_drops_segments(void **state)
+LOG_TEST(raised_start_survives_restart_and_drops_segments)
 {
-    (void)state;
     struct log_config config = small_segments();
     config.file_delete_delay_ms = 100;
     struct log *log = open_new(&config);
@@ -427,9 +410,8 @@ static void raised_start_survives_restart_and_drops_segments(void **state)
     log_close(log);
 }
 
-static void files_of_deleted_segments_go_although_the_clock_went_back(void **state)
+LOG_TEST(files_of_deleted_segments_go_although_the_clock_went_back)
 {
-    (void)state;
     struct log_config config = small_segments();
     config.file_delete_delay_ms = 100;
     struct log *log = open_new(&config);
@@ -445,9 +427,8 @@ static void files_of_deleted_segments_go_although_the_clock_went_back(void **sta
     log_close(log);
 }
 
-static void retention_by_time_spares_what_is_above_the_high_watermark(void **state)
+LOG_TEST(retention_by_time_spares_what_is_above_the_high_watermark)
 {
-    (void)state;
     struct log_config config = small_segments();
     config.retention_ms = 500;
     struct log *log = open_new(&config);
@@ -468,9 +449,8 @@ static void retention_by_time_spares_what_is_above_the_high_watermark(void **sta
 
 /* A node may have thousands of logs that were created and never written. Files beyond the limit of
  * open files are closed, and a file with unsynced bytes is synced first. */
-static void a_log_without_records_has_nothing_to_sync(void **state)
+LOG_TEST(a_log_without_records_has_nothing_to_sync)
 {
-    (void)state;
     struct log_config config = log_config_default();
     for (int i = 0; i < 2; i++) {
         struct log *log = open_new(&config);
@@ -481,9 +461,8 @@ static void a_log_without_records_has_nothing_to_sync(void **state)
 
 /* Old clients may send records without a timestamp. These must not block the retention of later
  * segments. */
-static void a_segment_without_times_is_as_old_as_its_file(void **state)
+LOG_TEST(a_segment_without_times_is_as_old_as_its_file)
 {
-    (void)state;
     struct log_config config = log_config_default();
     config.retention_ms = 5000;
     struct log *log = open_new(&config);
@@ -501,9 +480,8 @@ static void a_segment_without_times_is_as_old_as_its_file(void **state)
     log_close(log);
 }
 
-static void without_room_nothing_is_cut_and_the_log_goes_on(void **state)
+LOG_TEST(without_room_nothing_is_cut_and_the_log_goes_on)
 {
-    (void)state;
     struct log_config config = small_segments();
     struct log *log = open_new(&config);
     for (int i = 0; i < 10; i++)
@@ -522,9 +500,8 @@ static void without_room_nothing_is_cut_and_the_log_goes_on(void **state)
     log_close(log);
 }
 
-static void delete_leaves_nothing(void **state)
+LOG_TEST(delete_leaves_nothing)
 {
-    (void)state;
     char dir[128];
     snprintf(dir, sizeof(dir), "%s/t-0", test_folder);
     struct log *log;
@@ -535,9 +512,8 @@ static void delete_leaves_nothing(void **state)
     assert_int_equal(log_delete(log), 0);
 }
 
-static void an_append_is_one_write(void **state)
+LOG_TEST(an_append_is_one_write)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     append(log, 1, 0);
@@ -547,35 +523,4 @@ static void an_append_is_one_write(void **state)
     assert_int_equal(faults.writes - writes, 300);
     assert_int_equal(faults.syncs, syncs);
     log_close(log);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(appends_get_consecutive_offsets_and_are_read_from_any_offset),
-        LOG_TEST(reading_stops_at_the_limit_and_at_batches),
-        LOG_TEST(a_range_outlives_its_deleted_segment),
-        LOG_TEST(flush_covers_what_was_appended_before_it_began_over_rolls),
-        LOG_TEST(flush_that_began_before_a_truncation_does_not_count),
-        LOG_TEST(failed_fsync_is_final),
-        LOG_TEST(full_disk_refuses_appends_until_there_is_room),
-        LOG_TEST(write_error_fails_the_log),
-        LOG_TEST(uncut_partial_write_fails_the_log),
-        LOG_TEST(truncation_cuts_data_indexes_epochs_and_producers),
-        LOG_TEST(truncation_survives_a_power_cut_and_a_stale_recovery_point),
-        LOG_TEST(truncation_drops_empty_epochs_though_no_byte_is_cut),
-        LOG_TEST(an_epoch_is_durable_with_its_first_record),
-        LOG_TEST(follower_takes_batches_with_gaps_epochs_and_a_partial_tail),
-        LOG_TEST(follower_refuses_a_damaged_batch_and_keeps_those_before),
-        LOG_TEST(timestamps_are_found_by_record),
-        LOG_TEST(raised_start_survives_restart_and_drops_segments),
-        LOG_TEST(files_of_deleted_segments_go_although_the_clock_went_back),
-        LOG_TEST(retention_by_time_spares_what_is_above_the_high_watermark),
-        LOG_TEST(a_log_without_records_has_nothing_to_sync),
-        LOG_TEST(a_segment_without_times_is_as_old_as_its_file),
-        LOG_TEST(without_room_nothing_is_cut_and_the_log_goes_on),
-        LOG_TEST(delete_leaves_nothing),
-        LOG_TEST(an_append_is_one_write),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -71,11 +71,10 @@ static void replace_records(void)
     fill(2);
 }
 
-static void copy_never_mixes_records_with_those_that_replaced_them(void **state)
+LOG_TEST(copy_never_mixes_records_with_those_that_replaced_them)
 {
     struct log_copied copied;
     int refused = 0, at = 0;
-    (void)state;
     change = replace_records;
     do {
         begin(at++);
@@ -94,11 +93,10 @@ static void delete_two_segments(void)
     assert_int_equal(segment_remove(source->segments.items[1]), 0);
 }
 
-static void segments_that_are_deleted_meanwhile_leave_no_hole(void **state)
+LOG_TEST(segments_that_are_deleted_meanwhile_leave_no_hole)
 {
     struct log_copied copied;
     int at = 0;
-    (void)state;
     change = delete_two_segments;
     do {
         begin(at++);
@@ -115,10 +113,9 @@ static void resize(const struct segment *seg, int64_t size)
     assert_int_equal(truncate(path, size), 0);
 }
 
-static void zeros_and_half_a_batch_are_left_out(void **state)
+LOG_TEST(zeros_and_half_a_batch_are_left_out)
 {
     struct log_copied copied;
-    (void)state;
     begin(-1);
     resize(log_active(source), log_active(source)->size - 20);
     FOR_EACH (seg, source->segments.items, source->segments.count)
@@ -128,12 +125,11 @@ static void zeros_and_half_a_batch_are_left_out(void **state)
     log_close(source);
 }
 
-static void batch_of_megabytes_is_copied(void **state)
+LOG_TEST(batch_of_megabytes_is_copied)
 {
     struct batch_spec spec = {.records = 400, .value_size = 8000, .timestamp = 1000};
     struct log_copied copied;
     int64_t offset;
-    (void)state;
     begin(-1);
     source->config.segment_bytes = 1 << 30;
     assert_int_equal(append_spec(source, spec, 1, &offset), ERR_NONE);
@@ -142,11 +138,10 @@ static void batch_of_megabytes_is_copied(void **state)
     log_close(source);
 }
 
-static void full_disk_damage_and_a_running_swap_are_told_apart(void **state)
+LOG_TEST(full_disk_damage_and_a_running_swap_are_told_apart)
 {
     char path[FS_PATH_MAX];
     struct log_copied copied;
-    (void)state;
     begin(-1);
     faults.write_error = -ENOSPC;
     assert_int_equal(copy(&copied), -ENOSPC);
@@ -159,16 +154,4 @@ static void full_disk_damage_and_a_running_swap_are_told_apart(void **state)
     assert_int_equal(fs_put_text(&fs_real, path, "0\n"), 0);
     assert_int_equal(copy(&copied), -EAGAIN);
     log_close(source);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(copy_never_mixes_records_with_those_that_replaced_them),
-        LOG_TEST(segments_that_are_deleted_meanwhile_leave_no_hole),
-        LOG_TEST(zeros_and_half_a_batch_are_left_out),
-        LOG_TEST(batch_of_megabytes_is_copied),
-        LOG_TEST(full_disk_damage_and_a_running_swap_are_told_apart),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -48,9 +48,8 @@ static int64_t append_marker(struct log *log, int16_t epoch, int32_t coordinator
     return offset;
 }
 
-static void transaction_is_open_from_its_first_batch_to_its_marker(void **state)
+LOG_TEST(transaction_is_open_from_its_first_batch_to_its_marker)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     assert_false(log_txn_is_open(log, 7, 0));
@@ -65,9 +64,8 @@ static void transaction_is_open_from_its_first_batch_to_its_marker(void **state)
     log_close(log);
 }
 
-static void markers_of_the_past_are_refused(void **state)
+LOG_TEST(markers_of_the_past_are_refused)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     assert_int_equal(check_marker(log, 0, 3, true), ERR_NONE); /* the producer is unknown here */
@@ -80,9 +78,8 @@ static void markers_of_the_past_are_refused(void **state)
     log_close(log);
 }
 
-static void version_two_marker_ends_only_an_older_epoch(void **state)
+LOG_TEST(version_two_marker_ends_only_an_older_epoch)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     append_txn(log, 4);
@@ -97,9 +94,8 @@ static void note_producer(void *arg, const struct log_producer *p)
     *(struct log_producer *)arg = *p;
 }
 
-static void producers_are_listed_with_what_is_open(void **state)
+LOG_TEST(producers_are_listed_with_what_is_open)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     struct log_producer p = {0};
@@ -116,15 +112,4 @@ static void producers_are_listed_with_what_is_open(void **state)
     assert_int_equal(p.coordinator_epoch, 9);
     assert_int_equal(p.last_sequence, -1);
     log_close(log);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(transaction_is_open_from_its_first_batch_to_its_marker),
-        LOG_TEST(markers_of_the_past_are_refused),
-        LOG_TEST(version_two_marker_ends_only_an_older_epoch),
-        LOG_TEST(producers_are_listed_with_what_is_open),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

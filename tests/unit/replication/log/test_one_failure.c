@@ -346,9 +346,8 @@ static bool try(const struct protocol *p, int at, int error, char **expected)
     return failed;
 }
 
-static void one_failed_operation_changes_nothing_in_the_end(void **state)
+FAIL_ONCE_TEST(one_failed_operation_changes_nothing_in_the_end)
 {
-    (void)state;
     FOR_EACH (p, PROTOCOLS, (ptrdiff_t)ARRAY_COUNT(PROTOCOLS)) {
         char *expected = NULL;
         assert_false(try(p, -1, 0, &expected));
@@ -360,12 +359,4 @@ static void one_failed_operation_changes_nothing_in_the_end(void **state)
         }
         free(expected);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        FAIL_ONCE_TEST(one_failed_operation_changes_nothing_in_the_end),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -94,9 +94,8 @@ static void assert_whole(bool clean, int64_t recovery_point, int64_t end_offset,
     log_close(log);
 }
 
-static void opening_ends_between_two_batches_when_canceled(void **state)
+LOG_TEST(opening_ends_between_two_batches_when_canceled)
 {
-    (void)state;
     int64_t end;
     int aborted = make_log(&end), reads = 0;
     while (open_canceled(reads, false, 0) == ERR_OPERATION_NOT_ATTEMPTED) {
@@ -116,9 +115,8 @@ static int remove_indexes(void *arg, const char *name)
     return strstr(name, "index") != NULL ? unlink(path) : 0;
 }
 
-static void damaged_indexes_are_not_half_made_anew_by_a_canceled_opening(void **state)
+LOG_TEST(damaged_indexes_are_not_half_made_anew_by_a_canceled_opening)
 {
-    (void)state;
     int64_t end;
     int aborted = make_log(&end), reads = 0;
     enum error_code err = ERR_OPERATION_NOT_ATTEMPTED;
@@ -129,13 +127,4 @@ static void damaged_indexes_are_not_half_made_anew_by_a_canceled_opening(void **
     }
     assert_int_equal(err, ERR_NONE);
     assert_true(reads > 3 * aborted);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(opening_ends_between_two_batches_when_canceled),
-        LOG_TEST(damaged_indexes_are_not_half_made_anew_by_a_canceled_opening),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

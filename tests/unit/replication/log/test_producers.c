@@ -52,16 +52,16 @@ static int64_t check(int16_t epoch, int32_t sequence, int32_t records)
 #define DUPLICATE    (-1 - ERR_DUPLICATE_SEQUENCE_NUMBER)
 #define OLD_EPOCH    (-1 - ERR_INVALID_PRODUCER_EPOCH)
 
-static void an_unknown_producer_may_begin_anywhere(void **state)
+#define PRODUCERS_TEST(name) TEST_WITH(name, setup, teardown)
+
+PRODUCERS_TEST(an_unknown_producer_may_begin_anywhere)
 {
-    (void)state;
     assert_int_equal(check(0, 0, 1), OK);
     assert_int_equal(check(3, 77, 5), OK);
 }
 
-static void the_last_five_are_duplicates_older_ones_known_and_gaps_refused(void **state)
+PRODUCERS_TEST(the_last_five_are_duplicates_older_ones_known_and_gaps_refused)
 {
-    (void)state;
     for (int i = 0; i < 8; i++)
         add(0, i * 10, 10, 100 + i * 10);
     for (int i = 3; i < 8; i++)
@@ -74,18 +74,16 @@ static void the_last_five_are_duplicates_older_ones_known_and_gaps_refused(void 
     assert_int_equal(check(0, 75, 10), OUT_OF_ORDER); /* half old, half new */
 }
 
-static void what_was_never_seen_is_not_called_a_duplicate(void **state)
+PRODUCERS_TEST(what_was_never_seen_is_not_called_a_duplicate)
 {
-    (void)state;
     add(0, 50, 10, 100); /* earlier state is lost: 40 to 49 may be in flight, not in the log */
     add(0, 60, 10, 110);
     assert_int_equal(check(0, 40, 10), OUT_OF_ORDER);
     assert_int_equal(check(0, 50, 5), DUPLICATE);
 }
 
-static void sequences_wrap_at_two_to_the_31(void **state)
+PRODUCERS_TEST(sequences_wrap_at_two_to_the_31)
 {
-    (void)state;
     add(0, INT32_MAX - 4, 3, 100);
     assert_int_equal(check(0, INT32_MAX - 1, 2), OK);
     add(0, INT32_MAX - 1, 4, 103); /* INT32_MAX - 1, INT32_MAX, 0, 1 */
@@ -97,9 +95,8 @@ static void sequences_wrap_at_two_to_the_31(void **state)
     assert_int_equal(check(0, INT32_MAX - 4, 3), 100);
 }
 
-static void a_new_epoch_begins_at_zero_and_fences_the_old(void **state)
+PRODUCERS_TEST(a_new_epoch_begins_at_zero_and_fences_the_old)
 {
-    (void)state;
     add(1, 5, 5, 100);
     assert_int_equal(check(0, 10, 1), OLD_EPOCH);
     assert_int_equal(check(2, 10, 1), OUT_OF_ORDER);
@@ -109,9 +106,8 @@ static void a_new_epoch_begins_at_zero_and_fences_the_old(void **state)
     assert_int_equal(check(2, 1, 1), OK);
 }
 
-static void batches_without_a_producer_change_nothing(void **state)
+PRODUCERS_TEST(batches_without_a_producer_change_nothing)
 {
-    (void)state;
     struct batch_header h = {.producer_id = -1, .base_sequence = -1};
     producers_update(&ps, &h, 0);
     assert_int_equal(ps.by_id.count, 0);
@@ -120,9 +116,8 @@ static void batches_without_a_producer_change_nothing(void **state)
     assert_int_equal(producers_check(&ps, &h, &err, &base, &time), PRODUCER_OK);
 }
 
-static void snapshots_keep_the_batches_that_may_come_again(void **state)
+PRODUCERS_TEST(snapshots_keep_the_batches_that_may_come_again)
 {
-    (void)state;
     char path[512];
     snprintf(path, sizeof(path), "%s/00000000000000000100.snapshot", test_folder);
     add(4, 10, 10, 80);
@@ -145,9 +140,8 @@ static void snapshots_keep_the_batches_that_may_come_again(void **state)
     }
 }
 
-static void unused_producers_expire(void **state)
+PRODUCERS_TEST(unused_producers_expire)
 {
-    (void)state;
     add(0, 0, 1, 0);
     producers_expire(&ps, 1000, 1000);
     producers_expire(&ps, 1999, 1000);
@@ -157,9 +151,8 @@ static void unused_producers_expire(void **state)
     assert_int_equal(check(0, 17, 1), OK);
 }
 
-static void a_clock_that_was_wrong_makes_no_producer_forgotten(void **state)
+PRODUCERS_TEST(a_clock_that_was_wrong_makes_no_producer_forgotten)
 {
-    (void)state;
     const int64_t day_ms = 86400000, years_ms = 1000 * day_ms;
     producers_expire(&ps, years_ms, day_ms);
     add(0, 0, 1, 0); /* at time 1000 */
@@ -173,22 +166,4 @@ static void a_clock_that_was_wrong_makes_no_producer_forgotten(void **state)
     assert_int_equal(producers_load(&ps, &faults.fs, path), 0);
     producers_expire(&ps, years_ms + 2000, day_ms);
     assert_int_equal(ps.by_id.count, 1);
-}
-
-#define PRODUCERS_TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        PRODUCERS_TEST(an_unknown_producer_may_begin_anywhere),
-        PRODUCERS_TEST(the_last_five_are_duplicates_older_ones_known_and_gaps_refused),
-        PRODUCERS_TEST(what_was_never_seen_is_not_called_a_duplicate),
-        PRODUCERS_TEST(sequences_wrap_at_two_to_the_31),
-        PRODUCERS_TEST(a_new_epoch_begins_at_zero_and_fences_the_old),
-        PRODUCERS_TEST(batches_without_a_producer_change_nothing),
-        PRODUCERS_TEST(snapshots_keep_the_batches_that_may_come_again),
-        PRODUCERS_TEST(unused_producers_expire),
-        PRODUCERS_TEST(a_clock_that_was_wrong_makes_no_producer_forgotten),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -46,9 +46,8 @@ static enum error_code try_open(const struct log_config *config, bool clean, int
 
 #define FIRST "00000000000000000000"
 
-static void every_torn_length_is_cut_to_the_last_whole_batch(void **state)
+LOG_TEST(every_torn_length_is_cut_to_the_last_whole_batch)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     append(log, 2, 0);
@@ -83,9 +82,8 @@ static void every_torn_length_is_cut_to_the_last_whole_batch(void **state)
     }
 }
 
-static void damage_above_the_recovery_point_is_cut_below_it_refused(void **state)
+LOG_TEST(damage_above_the_recovery_point_is_cut_below_it_refused)
 {
-    (void)state;
     struct log_config config = small_segments();
     struct log *log = open_new(&config);
     for (int i = 0; i < 60; i++)
@@ -113,9 +111,8 @@ static void damage_above_the_recovery_point_is_cut_below_it_refused(void **state
     log_close(log);
 }
 
-static void missing_segment_in_the_middle_is_refused(void **state)
+LOG_TEST(missing_segment_in_the_middle_is_refused)
 {
-    (void)state;
     struct log_config config = small_segments();
     struct log *log = open_new(&config);
     for (int i = 0; i < 60; i++)
@@ -129,9 +126,8 @@ static void missing_segment_in_the_middle_is_refused(void **state)
     assert_int_equal(try_open(&config, false, 120), ERR_CORRUPT_MESSAGE);
 }
 
-static void indexes_are_rebuilt_when_missing_short_zero_or_garbage(void **state)
+LOG_TEST(indexes_are_rebuilt_when_missing_short_zero_or_garbage)
 {
-    (void)state;
     struct log_config config = small_segments();
     struct log *log = open_new(&config);
     for (int i = 0; i < 100; i++)
@@ -195,9 +191,8 @@ static int64_t bytes_to_open(bool clean, int64_t recovery_point, int64_t end)
     return bytes;
 }
 
-static void c16_what_lay_below_the_recovery_point_is_not_read_again(void **state)
+LOG_TEST(c16_what_lay_below_the_recovery_point_is_not_read_again)
 {
-    (void)state;
     struct log_config config = large_segments();
     struct log *log = open_new(&config);
     int64_t offset;
@@ -216,9 +211,8 @@ static void c16_what_lay_below_the_recovery_point_is_not_read_again(void **state
     assert_true(bytes_to_open(false, 0, end) >= size); /* shows that reads are counted */
 }
 
-static void clean_open_finds_the_same(void **state)
+LOG_TEST(clean_open_finds_the_same)
 {
-    (void)state;
     struct log_config config = small_segments();
     struct log *log = open_new(&config);
     for (int i = 0; i < 100; i++) {
@@ -254,9 +248,8 @@ static void clean_open_finds_the_same(void **state)
     log_close(log);
 }
 
-static void producer_state_is_rebuilt_without_or_with_torn_snapshots(void **state)
+LOG_TEST(producer_state_is_rebuilt_without_or_with_torn_snapshots)
 {
-    (void)state;
     struct log_config config = small_segments();
     struct log *log = open_new(&config);
     for (int i = 0; i < 60; i++) {
@@ -301,9 +294,8 @@ static int no_descriptor_for_snapshots(void *arg, const char *path, enum fs_open
 }
 
 /* The log may no longer have the batches that a snapshot knows of. */
-static void a_snapshot_that_finds_no_descriptor_is_kept(void **state)
+LOG_TEST(a_snapshot_that_finds_no_descriptor_is_kept)
 {
-    (void)state;
     struct log_config config = small_segments();
     struct log *log = open_new(&config);
     append(log, 2, 0);
@@ -318,9 +310,8 @@ static void a_snapshot_that_finds_no_descriptor_is_kept(void **state)
     log_close(log);
 }
 
-static void lost_or_broken_epoch_checkpoint_is_rebuilt_from_the_log(void **state)
+LOG_TEST(lost_or_broken_epoch_checkpoint_is_rebuilt_from_the_log)
 {
-    (void)state;
     struct log_config config = small_segments();
     struct log *log = open_new(&config);
     for (int i = 0; i < 60; i++)
@@ -347,10 +338,8 @@ static void lost_or_broken_epoch_checkpoint_is_rebuilt_from_the_log(void **state
 }
 
 /* Otherwise a replica with other records in the gap would take them for the leader's records. */
-static void an_epoch_whose_first_records_were_compacted_begins_where_the_batch_before_ends(
-    void **state)
+LOG_TEST(an_epoch_whose_first_records_were_compacted_begins_where_the_batch_before_ends)
 {
-    (void)state;
     struct log_config config = small_segments();
     struct log *log = open_new(&config);
     struct buffer bytes = {0};
@@ -375,9 +364,8 @@ static void an_epoch_whose_first_records_were_compacted_begins_where_the_batch_b
     log_close(log);
 }
 
-static void a_cut_in_a_compacted_gap_leaves_no_epoch_behind_the_end(void **state)
+LOG_TEST(a_cut_in_a_compacted_gap_leaves_no_epoch_behind_the_end)
 {
-    (void)state;
     struct log_config config = small_segments();
     struct log *log = open_new(&config);
     struct buffer bytes = {0};
@@ -394,9 +382,8 @@ static void a_cut_in_a_compacted_gap_leaves_no_epoch_behind_the_end(void **state
 
 /* The records below the log start are still there, but their epochs are not. Recovery must accept
  * that. */
-static void a_raised_start_keeps_the_epochs_above_it(void **state)
+LOG_TEST(a_raised_start_keeps_the_epochs_above_it)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     for (int32_t epoch = 1; epoch <= 3; epoch++) {
@@ -424,9 +411,8 @@ static void a_raised_start_keeps_the_epochs_above_it(void **state)
     log_close(log);
 }
 
-static void power_cut_at_any_flush_keeps_what_was_flushed(void **state)
+LOG_TEST(power_cut_at_any_flush_keeps_what_was_flushed)
 {
-    (void)state;
     struct log_config config = small_segments();
     for (int seed = 0; seed < 12; seed++) {
         struct log *log = open_new(&config);
@@ -461,9 +447,8 @@ static void power_cut_at_any_flush_keeps_what_was_flushed(void **state)
     }
 }
 
-static void folder_of_another_topic_is_refused(void **state)
+LOG_TEST(folder_of_another_topic_is_refused)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct uuid a = {{1}}, b = {{2}};
     struct log *log;
@@ -476,9 +461,8 @@ static void folder_of_another_topic_is_refused(void **state)
     log_close(log);
 }
 
-static void opens_on_a_full_disk(void **state)
+LOG_TEST(opens_on_a_full_disk)
 {
-    (void)state;
     struct log_config config = small_segments();
     struct log *log = open_new(&config);
     for (int i = 0; i < 60; i++)
@@ -491,26 +475,4 @@ static void opens_on_a_full_disk(void **state)
     faults.write_error = 0;
     append(log, 1, 0);
     log_close(log);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(every_torn_length_is_cut_to_the_last_whole_batch),
-        LOG_TEST(damage_above_the_recovery_point_is_cut_below_it_refused),
-        LOG_TEST(missing_segment_in_the_middle_is_refused),
-        LOG_TEST(indexes_are_rebuilt_when_missing_short_zero_or_garbage),
-        LOG_TEST(c16_what_lay_below_the_recovery_point_is_not_read_again),
-        LOG_TEST(clean_open_finds_the_same),
-        LOG_TEST(producer_state_is_rebuilt_without_or_with_torn_snapshots),
-        LOG_TEST(a_snapshot_that_finds_no_descriptor_is_kept),
-        LOG_TEST(lost_or_broken_epoch_checkpoint_is_rebuilt_from_the_log),
-        LOG_TEST(an_epoch_whose_first_records_were_compacted_begins_where_the_batch_before_ends),
-        LOG_TEST(a_cut_in_a_compacted_gap_leaves_no_epoch_behind_the_end),
-        LOG_TEST(a_raised_start_keeps_the_epochs_above_it),
-        LOG_TEST(power_cut_at_any_flush_keeps_what_was_flushed),
-        LOG_TEST(folder_of_another_topic_is_refused),
-        LOG_TEST(opens_on_a_full_disk),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -17,9 +17,8 @@ static int64_t append_at(struct log *log, int64_t timestamp)
     return offset;
 }
 
-static void by_bytes(void **state)
+LOG_TEST(by_bytes)
 {
-    (void)state;
     struct log_config config = roomy();
     struct log *log = open_new(&config);
     append_at(log, 1000);
@@ -34,9 +33,8 @@ static void by_bytes(void **state)
     log_close(log);
 }
 
-static void by_age_of_the_records(void **state)
+LOG_TEST(by_age_of_the_records)
 {
-    (void)state;
     struct log_config config = roomy();
     config.segment_ms = 50;
     struct log *log = open_new(&config);
@@ -49,9 +47,8 @@ static void by_age_of_the_records(void **state)
     log_close(log);
 }
 
-static void by_a_full_index(void **state)
+LOG_TEST(by_a_full_index)
 {
-    (void)state;
     struct log_config config = roomy();
     config.index_bytes_max = 60; /* seven offset entries of 8 bytes, or five time entries of 12 */
     struct log *log = open_new(&config);
@@ -67,9 +64,8 @@ static void by_a_full_index(void **state)
 }
 
 /* An index entry has four bytes for the distance from the segment's first offset. */
-static void by_offsets_that_reach_too_far(void **state)
+LOG_TEST(by_offsets_that_reach_too_far)
 {
-    (void)state;
     struct log_config config = roomy();
     struct log *log = open_new(&config);
     const int64_t offsets[] = {0, INT32_MAX, INT64_C(1) << 31, INT64_C(1) << 33};
@@ -84,15 +80,4 @@ static void by_offsets_that_reach_too_far(void **state)
     FOR_EACH (seg, log->segments.items, (ptrdiff_t)log->segments.count)
         assert_true((*seg)->end_offset - 1 - (*seg)->base_offset <= INT32_MAX);
     log_close(log);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(by_bytes),
-        LOG_TEST(by_age_of_the_records),
-        LOG_TEST(by_a_full_index),
-        LOG_TEST(by_offsets_that_reach_too_far),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -94,9 +94,8 @@ static void expect_salvage(int64_t end, int32_t epoch)
     expect_open(false, END, end); /* the checkpoint was not written again yet */
 }
 
-static void a_torn_end_and_zeros_are_dropped(void **state)
+LOG_TEST(a_torn_end_and_zeros_are_dropped)
 {
-    (void)state;
     write_log();
     int64_t size = (END - bases[segments - 1]) / 2 * batch_bytes;
     assert_int_equal(truncate(segment_file(segments - 1), size + 5000), 0);
@@ -106,9 +105,8 @@ static void a_torn_end_and_zeros_are_dropped(void **state)
     assert_int_equal(strays_of(false).count, 0);
 }
 
-static void damage_above_the_recovery_point_is_set_aside(void **state)
+LOG_TEST(damage_above_the_recovery_point_is_set_aside)
 {
-    (void)state;
     static const int places[] = {9, 11, 16, 100}; /* length, length, magic, value */
     for (size_t i = 0; i < ARRAY_COUNT(places); i++) {
         for (int from_end = 1; from_end <= 2; from_end++) {
@@ -121,18 +119,16 @@ static void damage_above_the_recovery_point_is_set_aside(void **state)
     }
 }
 
-static void without_a_recovery_point_later_segments_are_set_aside(void **state)
+LOG_TEST(without_a_recovery_point_later_segments_are_set_aside)
 {
-    (void)state;
     write_log();
     assert_int_equal(truncate(segment_file(1), 2 * batch_bytes - 10), 0);
     expect_open(false, 0, bases[1] + 2);
     assert_int_equal(bytes_aside(), batch_bytes - 10 + (END - bases[2]) / 2 * batch_bytes);
 }
 
-static void salvage_opens_what_peek_tells_and_keeps_the_rest(void **state)
+LOG_TEST(salvage_opens_what_peek_tells_and_keeps_the_rest)
 {
-    (void)state;
     static const int places[] = {0, 3, 6, 7, 10, 12, 15, 16, 18, 26, 100};
     for (size_t i = 0; i < ARRAY_COUNT(places); i++) {
         write_log();
@@ -156,9 +152,8 @@ static void salvage_opens_what_peek_tells_and_keeps_the_rest(void **state)
     expect_salvage(0, -1);
 }
 
-static void only_a_folder_from_kafka_may_have_gaps_between_segments(void **state)
+LOG_TEST(only_a_folder_from_kafka_may_have_gaps_between_segments)
 {
-    (void)state;
     struct log *log;
     char path[FS_PATH_MAX];
     write_log();
@@ -189,9 +184,8 @@ static int64_t offer_gap(struct log *log, int64_t next_offset, int64_t end_offse
     return log_end_offset(log);
 }
 
-static void a_follower_takes_a_gap_only_if_the_batch_after_it_fits(void **state)
+LOG_TEST(a_follower_takes_a_gap_only_if_the_batch_after_it_fits)
 {
-    (void)state;
     config = small_segments();
     struct log *log = open_new(&config);
     assert_int_equal(offer_gap(log, 12, 0), 14);
@@ -211,17 +205,4 @@ static void a_follower_takes_a_gap_only_if_the_batch_after_it_fits(void **state)
     log = open_new(&config);
     assert_int_equal(offer_gap(log, 0, 0), 12);
     log_close(log);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(a_torn_end_and_zeros_are_dropped),
-        LOG_TEST(damage_above_the_recovery_point_is_set_aside),
-        LOG_TEST(without_a_recovery_point_later_segments_are_set_aside),
-        LOG_TEST(salvage_opens_what_peek_tells_and_keeps_the_rest),
-        LOG_TEST(only_a_folder_from_kafka_may_have_gaps_between_segments),
-        LOG_TEST(a_follower_takes_a_gap_only_if_the_batch_after_it_fits),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

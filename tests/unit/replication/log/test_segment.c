@@ -20,9 +20,8 @@ static struct segment *make(int batches, int32_t interval)
     return seg;
 }
 
-static void finds_every_offset_gaps_included(void **state)
+LOG_TEST(finds_every_offset_gaps_included)
 {
-    (void)state;
     struct segment *seg = make(200, 500);
     struct batch_header h;
     int64_t position, last_position = 0;
@@ -39,9 +38,8 @@ static void finds_every_offset_gaps_included(void **state)
     segment_unref(seg);
 }
 
-static void loads_and_cuts_to_the_same_facts(void **state)
+LOG_TEST(loads_and_cuts_to_the_same_facts)
 {
-    (void)state;
     struct segment *seg = make(150, 400);
     assert_int_equal(segment_store_indexes(seg), 0);
     while (seg->size > 0) {
@@ -66,13 +64,4 @@ static void loads_and_cuts_to_the_same_facts(void **state)
     assert_int_equal(seg->end_offset, 1000);
     assert_int_equal(seg->max_timestamp, -1);
     segment_unref(seg);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(finds_every_offset_gaps_included),
-        LOG_TEST(loads_and_cuts_to_the_same_facts),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,9 +7,8 @@ static int64_t recovery_point(const struct log *log)
     return MIN(log_flushed_end_offset(log), log_end_offset(log));
 }
 
-static void a_truncation_after_another_one_outlives_the_checkpoint_between_them(void **state)
+LOG_TEST(a_truncation_after_another_one_outlives_the_checkpoint_between_them)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     for (int i = 0; i < 10; i++)
@@ -27,9 +26,8 @@ static void a_truncation_after_another_one_outlives_the_checkpoint_between_them(
     log_close(log);
 }
 
-static void a_log_that_begins_anew_twice_outlives_the_checkpoint_between(void **state)
+LOG_TEST(a_log_that_begins_anew_twice_outlives_the_checkpoint_between)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     assert_int_equal(log_truncate_fully(log, 30), ERR_NONE);
@@ -45,9 +43,8 @@ static void a_log_that_begins_anew_twice_outlives_the_checkpoint_between(void **
 }
 
 /* After such a crash the folder has no segment, or an empty one. */
-static void a_log_that_dies_while_it_begins_anew_has_lost_nothing(void **state)
+LOG_TEST(a_log_that_dies_while_it_begins_anew_has_lost_nothing)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     char path[FS_PATH_MAX];
@@ -85,9 +82,8 @@ static void assert_new_records_stay(struct log *log, int64_t checkpointed)
     log_close(log);
 }
 
-static void a_start_above_the_end_hides_no_new_record_even_after_a_full_disk(void **state)
+LOG_TEST(a_start_above_the_end_hides_no_new_record_even_after_a_full_disk)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = five_records(&config);
     int64_t offset;
@@ -101,18 +97,16 @@ static void a_start_above_the_end_hides_no_new_record_even_after_a_full_disk(voi
     assert_new_records_stay(log, 0);
 }
 
-static void a_checkpoint_above_the_end_hides_no_new_record(void **state)
+LOG_TEST(a_checkpoint_above_the_end_hides_no_new_record)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = five_records(&config);
     assert_int_equal(log_restore(log, 8, 0), ERR_NONE);
     assert_new_records_stay(log, 8);
 }
 
-static void a_truncation_below_the_start_hides_no_new_record(void **state)
+LOG_TEST(a_truncation_below_the_start_hides_no_new_record)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = five_records(&config);
     assert_int_equal(log_raise_start(log, 4), ERR_NONE);
@@ -121,25 +115,10 @@ static void a_truncation_below_the_start_hides_no_new_record(void **state)
     assert_new_records_stay(log, 0);
 }
 
-static void beginning_anew_below_the_checkpoint_hides_no_new_record(void **state)
+LOG_TEST(beginning_anew_below_the_checkpoint_hides_no_new_record)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = five_records(&config);
     assert_int_equal(log_truncate_fully(log, 2), ERR_NONE);
     assert_new_records_stay(log, 4);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(a_truncation_after_another_one_outlives_the_checkpoint_between_them),
-        LOG_TEST(a_log_that_begins_anew_twice_outlives_the_checkpoint_between),
-        LOG_TEST(a_log_that_dies_while_it_begins_anew_has_lost_nothing),
-        LOG_TEST(a_start_above_the_end_hides_no_new_record_even_after_a_full_disk),
-        LOG_TEST(a_checkpoint_above_the_end_hides_no_new_record),
-        LOG_TEST(a_truncation_below_the_start_hides_no_new_record),
-        LOG_TEST(beginning_anew_below_the_checkpoint_hides_no_new_record),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -57,9 +57,8 @@ static void three_transactions(struct log *log)
     assert_int_equal(end_txn(log, 9, CONTROL_ABORT), 18);
 }
 
-static void consumers_stop_at_the_oldest_open_transaction(void **state)
+LOG_TEST(consumers_stop_at_the_oldest_open_transaction)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     append(log, 5, 0);
@@ -74,9 +73,8 @@ static void consumers_stop_at_the_oldest_open_transaction(void **state)
     log_close(log);
 }
 
-static void a_marker_counts_once_it_is_below_the_high_watermark(void **state)
+LOG_TEST(a_marker_counts_once_it_is_below_the_high_watermark)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     append_txn(log, 7, 0);
@@ -86,9 +84,8 @@ static void a_marker_counts_once_it_is_below_the_high_watermark(void **state)
     log_close(log);
 }
 
-static void aborts_are_found_by_the_range_that_they_touch(void **state)
+LOG_TEST(aborts_are_found_by_the_range_that_they_touch)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     three_transactions(log);
@@ -99,9 +96,8 @@ static void aborts_are_found_by_the_range_that_they_touch(void **state)
     log_close(log);
 }
 
-static void aborts_and_open_transactions_survive_any_stop(void **state)
+LOG_TEST(aborts_and_open_transactions_survive_any_stop)
 {
-    (void)state;
     struct log_config config = small_segments();
     config.segment_bytes = 300;
     struct log *log = open_new(&config);
@@ -118,9 +114,8 @@ static void aborts_and_open_transactions_survive_any_stop(void **state)
     log_close(log);
 }
 
-static void a_broken_index_is_read_anew_from_the_log(void **state)
+LOG_TEST(a_broken_index_is_read_anew_from_the_log)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     three_transactions(log);
@@ -141,9 +136,8 @@ static void a_broken_index_is_read_anew_from_the_log(void **state)
     }
 }
 
-static void truncation_reopens_what_a_cut_marker_decided(void **state)
+LOG_TEST(truncation_reopens_what_a_cut_marker_decided)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     three_transactions(log);
@@ -175,9 +169,8 @@ static int cutting_sync(void *arg, struct fs_file file)
     return err;
 }
 
-static void an_index_that_was_cut_while_it_was_synced_is_synced_again(void **state)
+LOG_TEST(an_index_that_was_cut_while_it_was_synced_is_synced_again)
 {
-    (void)state;
     struct log_config config = log_config_default();
     struct log *log = open_new(&config);
     append(log, 4, 0);
@@ -201,18 +194,4 @@ static void an_index_that_was_cut_while_it_was_synced_is_synced_again(void **sta
     log = reopen(&config, false, 10);
     assert_string_equal(aborted(log, 0, 10), "8@4 ");
     log_close(log);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LOG_TEST(consumers_stop_at_the_oldest_open_transaction),
-        LOG_TEST(a_marker_counts_once_it_is_below_the_high_watermark),
-        LOG_TEST(aborts_are_found_by_the_range_that_they_touch),
-        LOG_TEST(aborts_and_open_transactions_survive_any_stop),
-        LOG_TEST(a_broken_index_is_read_anew_from_the_log),
-        LOG_TEST(truncation_reopens_what_a_cut_marker_decided),
-        LOG_TEST(an_index_that_was_cut_while_it_was_synced_is_synced_again),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

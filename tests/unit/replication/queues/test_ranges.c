@@ -1,13 +1,8 @@
 /* The map of ranges, against an array with an entry for each offset. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "proto/base/check.h"
 #include "proto/base/rng.h"
 #include "replication/queues/ranges.h"
+#include "tests/unit/unit.h"
 
 #define OFFSETS 120
 #define NONE    (-1)
@@ -55,9 +50,8 @@ static void assert_same(const struct ranges *rs, const int *kinds)
     assert_int_equal(ranges_first_due(rs, &s) ? s.range.due_ms : 0, has[3] ? 3 : 4 * has[4]);
 }
 
-static void any_changes_leave_the_fewest_spans_and_right_searches(void **unused)
+TEST(any_changes_leave_the_fewest_spans_and_right_searches)
 {
-    (void)unused;
     struct ranges rs = {0};
     struct rng rng = {1};
     int kinds[OFFSETS];
@@ -80,9 +74,8 @@ static void any_changes_leave_the_fewest_spans_and_right_searches(void **unused)
 }
 
 /* A tree without balance would overflow the stack here, or need minutes. */
-static void spans_that_are_cut_off_one_long_span_stay_balanced(void **unused)
+TEST(spans_that_are_cut_off_one_long_span_stay_balanced)
 {
-    (void)unused;
     struct ranges rs = {0};
     struct span s = span_of(0, 0, INT64_MAX);
     ranges_put(&rs, &s);
@@ -93,13 +86,4 @@ static void spans_that_are_cut_off_one_long_span_stay_balanced(void **unused)
         assert_int_equal(s.range.first_offset, offset + 1);
     }
     ranges_deinit(&rs);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(any_changes_leave_the_fewest_spans_and_right_searches),
-        cmocka_unit_test(spans_that_are_cut_off_one_long_span_stay_balanced),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

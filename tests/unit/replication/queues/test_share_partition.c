@@ -1,13 +1,8 @@
 /* The leader's state of a share-partition: its sizes and exact values. tests/sim/shares has the
  * interplay of its events. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "replication/queues/share_look.h"
 #include "replication/queues/share_take.h"
+#include "tests/unit/unit.h"
 
 #define WALL_MS       INT64_C(1800000000000)
 #define HOUR_MS       INT64_C(3600000)
@@ -109,9 +104,8 @@ static void assert_range(struct share_range r, int64_t first_offset, int64_t end
     assert_int_equal(r.deliveries, deliveries);
 }
 
-static void acquiring_and_renewing_are_not_stored(void **unused)
+TEST(acquiring_and_renewing_are_not_stored)
 {
-    (void)unused;
     struct queue q = queue_of(rules_default(), 10, NULL);
     take(&q, 4);
     answer(&q, 0, 3, SHARE_RENEW);
@@ -128,9 +122,8 @@ static void acquiring_and_renewing_are_not_stored(void **unused)
     queue_deinit(&q);
 }
 
-static void backoff_doubles_up_to_its_limit_and_adds_at_most_a_fifth(void **unused)
+TEST(backoff_doubles_up_to_its_limit_and_adds_at_most_a_fifth)
 {
-    (void)unused;
     static const int64_t LEAST_MS[] = {1000, 2000, 4000, 5000};
     struct share_rules rules = rules_default();
     rules.backoff_ms = 1000;
@@ -149,9 +142,8 @@ static void backoff_doubles_up_to_its_limit_and_adds_at_most_a_fifth(void **unus
     queue_deinit(&q);
 }
 
-static void backoff_of_a_wrong_clock_ends_at_the_limit(void **unused)
+TEST(backoff_of_a_wrong_clock_ends_at_the_limit)
 {
-    (void)unused;
     struct share_rules rules = rules_default();
     rules.backoff_ms = rules.backoff_ms_max = 1000;
     struct share_range far = {0, 1, WALL_MS + 1000 * HOUR_MS, .deliveries = 1};
@@ -169,9 +161,8 @@ static struct share_note million_delayed(int64_t offset)
     return (struct share_note){offset, WALL_MS, due_ms, 0};
 }
 
-static void million_delayed_records_need_few_spans_and_are_not_in_the_way(void **unused)
+TEST(million_delayed_records_need_few_spans_and_are_not_in_the_way)
 {
-    (void)unused;
     struct share_rules rules = rules_default();
     rules.by_header = true;
     struct queue q = queue_of(rules, 1100000, million_delayed);
@@ -201,9 +192,8 @@ static struct share_note scattered(int64_t offset)
 }
 
 /* It has as much room for each record as a queue has for each of a million. */
-static void records_that_are_due_in_any_order_go_out_in_time(void **unused)
+TEST(records_that_are_due_in_any_order_go_out_in_time)
 {
-    (void)unused;
     struct share_rules rules = rules_default();
     rules.by_header = true;
     struct queue q = queue_of(rules, SCATTERED, scattered);
@@ -226,9 +216,8 @@ static struct share_note one_each_ms(int64_t offset)
     return (struct share_note){offset, WALL_MS - 1000000 + offset, 0, 0};
 }
 
-static void delay_alone_reads_only_what_is_soon_due(void **unused)
+TEST(delay_alone_reads_only_what_is_soon_due)
 {
-    (void)unused;
     struct share_rules rules = rules_default();
     rules.delay_ms = 1000000;
     struct queue q = queue_of(rules, 1000000, one_each_ms);
@@ -244,9 +233,8 @@ static struct share_note one_key(int64_t offset)
     return (struct share_note){offset, WALL_MS, 0, 1};
 }
 
-static void keys_are_known_only_a_bounded_way_ahead(void **unused)
+TEST(keys_are_known_only_a_bounded_way_ahead)
 {
-    (void)unused;
     struct share_rules rules = rules_default();
     rules.by_key = true;
     struct queue q = queue_of(rules, 1000000, one_key);
@@ -260,9 +248,8 @@ static void keys_are_known_only_a_bounded_way_ahead(void **unused)
 }
 
 /* Every second record is put off for an hour, so no two neighbours share a span. */
-static void spans_are_bounded_and_all_records_go_out_in_the_end(void **unused)
+TEST(spans_are_bounded_and_all_records_go_out_in_the_end)
 {
-    (void)unused;
     struct share_rules rules = rules_default();
     rules.backoff_ms = rules.backoff_ms_max = HOUR_MS;
     rules.locks_max = 100;
@@ -281,9 +268,8 @@ static void spans_are_bounded_and_all_records_go_out_in_the_end(void **unused)
     queue_deinit(&q);
 }
 
-static void redrive_below_the_start_stores_what_lies_between(void **unused)
+TEST(redrive_below_the_start_stores_what_lies_between)
 {
-    (void)unused;
     struct queue q = queue_of(rules_default(), 11, NULL);
     take(&q, 11);
     answer(&q, 0, 9, SHARE_REJECT);
@@ -298,9 +284,8 @@ static void redrive_below_the_start_stores_what_lies_between(void **unused)
     queue_deinit(&q);
 }
 
-static void start_beyond_the_log_waits_for_it(void **unused)
+TEST(start_beyond_the_log_waits_for_it)
 {
-    (void)unused;
     struct share_rules rules = rules_default();
     struct queue q = {.time = {0, WALL_MS}, .log_end = 10};
     share_init(&q.sp, &(struct share_update){.start_offset = INT64_MAX}, false, &rules, q.time);
@@ -310,9 +295,8 @@ static void start_beyond_the_log_waits_for_it(void **unused)
     queue_deinit(&q);
 }
 
-static void due_time_is_milliseconds_or_a_date(void **unused)
+TEST(due_time_is_milliseconds_or_a_date)
 {
-    (void)unused;
     static const char *const BAD[] = {"",
                                       "-5",
                                       "-1h",
@@ -333,22 +317,4 @@ static void due_time_is_milliseconds_or_a_date(void **unused)
     FOR_EACH (text, BAD, ARRAY_COUNT(BAD))
         if (share_due_read(slice_from_text(*text)) != SHARE_DUE_BAD)
             fail_msg("\"%s\" is taken for a time", *text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(acquiring_and_renewing_are_not_stored),
-        cmocka_unit_test(backoff_doubles_up_to_its_limit_and_adds_at_most_a_fifth),
-        cmocka_unit_test(backoff_of_a_wrong_clock_ends_at_the_limit),
-        cmocka_unit_test(million_delayed_records_need_few_spans_and_are_not_in_the_way),
-        cmocka_unit_test(records_that_are_due_in_any_order_go_out_in_time),
-        cmocka_unit_test(delay_alone_reads_only_what_is_soon_due),
-        cmocka_unit_test(keys_are_known_only_a_bounded_way_ahead),
-        cmocka_unit_test(spans_are_bounded_and_all_records_go_out_in_the_end),
-        cmocka_unit_test(redrive_below_the_start_stores_what_lies_between),
-        cmocka_unit_test(start_beyond_the_log_waits_for_it),
-        cmocka_unit_test(due_time_is_milliseconds_or_a_date),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

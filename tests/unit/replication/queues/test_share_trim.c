@@ -1,12 +1,7 @@
 /* Batches that are cut down to a delivery. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "proto/records.h"
 #include "replication/queues/share_trim.h"
+#include "tests/unit/unit.h"
 
 /* It has the even offsets of twenty, as after a compaction. A record's time is its offset. */
 static void batch_add(struct buffer *out, int64_t base_offset, int codec)
@@ -51,9 +46,8 @@ static uint64_t trimmed(struct slice batches, int64_t first, int64_t end, int64_
     return left;
 }
 
-static void only_acquired_records_stay_and_compressed_batches_stay_whole(void **state)
+TEST(only_acquired_records_stay_and_compressed_batches_stay_whole)
 {
-    (void)state;
     struct buffer log = {0};
     batch_add(&log, 0, CODEC_NONE);
     batch_add(&log, 20, CODEC_GZIP);
@@ -65,9 +59,8 @@ static void only_acquired_records_stay_and_compressed_batches_stay_whole(void **
     buffer_deinit(&log);
 }
 
-static void a_damaged_batch_gets_no_new_checksum(void **state)
+TEST(a_damaged_batch_gets_no_new_checksum)
 {
-    (void)state;
     struct buffer log = {0};
     batch_add(&log, 0, CODEC_NONE);
     batch_add(&log, 20, CODEC_NONE);
@@ -75,13 +68,4 @@ static void a_damaged_batch_gets_no_new_checksum(void **state)
     log.data[log.size - 2] ^= 1;
     assert_int_equal(trimmed(buffer_slice(&log), 0, 1, 38), 0);
     buffer_deinit(&log);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_acquired_records_stay_and_compressed_batches_stay_whole),
-        cmocka_unit_test(a_damaged_batch_gets_no_new_checksum),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,6 @@
 /* Keys, pages and heads of a tiered partition. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
-
 #include "replication/tier/footer.h"
+#include "tests/unit/unit.h"
 
 static const struct tier_place PLACE = {"cluster/", {{1}}, 7};
 
@@ -16,9 +11,8 @@ static struct tier_entry object_at(int64_t offset)
 }
 
 /* Objects in the store outlive versions of this software. */
-static void a_key_never_changes_and_gives_its_entry_back(void **state)
+TEST(a_key_never_changes_and_gives_its_entry_back)
 {
-    (void)state;
     char key[STORE_KEY_SIZE];
     struct tier_entry entry = object_at(120), parsed;
     tier_entry_key(&PLACE, &entry, key);
@@ -33,9 +27,8 @@ static void a_key_never_changes_and_gives_its_entry_back(void **state)
     }
 }
 
-static void the_longest_key_fits(void **state)
+TEST(the_longest_key_fits)
 {
-    (void)state;
     char id[200], prefix[TIER_PREFIX_SIZE], key[STORE_KEY_SIZE];
     struct tier_entry parsed,
         entry = {INT64_MAX - 1, INT64_MAX, INT64_MAX,  1,         INT64_MAX, INT64_MAX,
@@ -50,9 +43,8 @@ static void the_longest_key_fits(void **state)
     assert_non_null(strstr(key, ".compacted.log"));
 }
 
-static void the_head_of_many_objects_stays_small_and_counts_them_all(void **state)
+TEST(the_head_of_many_objects_stays_small_and_counts_them_all)
 {
-    (void)state;
     struct buffer entries = {0}, page = {0};
     struct tier_index index = {.epochs = SLICE("")};
     int64_t count = TIER_FANOUT * TIER_FANOUT * TIER_FANOUT - 1, bytes, objects;
@@ -77,9 +69,8 @@ static void the_head_of_many_objects_stays_small_and_counts_them_all(void **stat
     buffer_deinit(&page);
 }
 
-static void a_raised_start_drops_entries_and_epochs_without_a_new_index(void **state)
+TEST(a_raised_start_drops_entries_and_epochs_without_a_new_index)
 {
-    (void)state;
     struct buffer entries = {0}, epochs = {0}, head = {0};
     int64_t bytes, objects, end_offset = 30;
     int32_t epoch;
@@ -105,9 +96,8 @@ static void a_raised_start_drops_entries_and_epochs_without_a_new_index(void **s
     buffer_deinit(&head);
 }
 
-static void no_flipped_bit_of_a_footer_is_believed(void **state)
+TEST(no_flipped_bit_of_a_footer_is_believed)
 {
-    (void)state;
     struct footer_builder b = {.chunk_bytes = 100, .base_offset = 5};
     struct buffer footer = {0};
     uint8_t batch[70] = {0};
@@ -126,16 +116,4 @@ static void no_flipped_bit_of_a_footer_is_believed(void **state)
     }
     footer_builder_deinit(&b);
     buffer_deinit(&footer);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_key_never_changes_and_gives_its_entry_back),
-        cmocka_unit_test(the_longest_key_fits),
-        cmocka_unit_test(the_head_of_many_objects_stays_small_and_counts_them_all),
-        cmocka_unit_test(a_raised_start_drops_entries_and_epochs_without_a_new_index),
-        cmocka_unit_test(no_flipped_bit_of_a_footer_is_believed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }
