@@ -128,18 +128,26 @@ void registry_get_config(struct decision *d)
  * any of them. */
 static bool others_check(struct decision *d)
 {
-    static const char *const OTHERS[] = {
-        "alias",           "aliasForDeks",     "compatibilityGroup",
-        "defaultMetadata", "overrideMetadata", "validateFields",
-        "defaultRuleSet",  "overrideRuleSet"};
-    struct slice policy = decision_text(d, d->body, "compatibilityPolicy");
-    bool has_any = json_get(d->body, "compatibilityPolicy") != NULL ||
+    static const char *const OTHERS[] = {"alias",           "compatibilityGroup", "validateFields",
+                                         "defaultMetadata", "overrideMetadata",   "defaultRuleSet",
+                                         "overrideRuleSet"};
+    bool has_any = json_get(d->body, "aliasForDeks") != NULL ||
+                   json_get(d->body, "compatibilityPolicy") != NULL ||
                    json_get(d->body, "validateNewSchemas") != NULL ||
                    json_get(d->body, "validateRules") != NULL; /* there are no rules */
     FOR_EACH (name, OTHERS, ARRAY_COUNT(OTHERS)) {
         decision_unsupported(d, *name, strstr(*name, "RuleSet") ? REGISTRY_BAD_RULES : 422);
         has_any |= json_get(d->body, *name) != NULL;
     }
+    return has_any;
+}
+
+/* Scripts send these beside a level, which they need. Without them the registry is only stricter,
+ * and the answer leaves them out. So only a request that would do nothing is refused. */
+static void leniency_refuse(struct decision *d)
+{
+    struct slice policy = decision_text(d, d->body, "compatibilityPolicy");
+    decision_unsupported(d, "aliasForDeks", 422);
     if (policy.size > 0 && !slice_equal_any_case(policy, SLICE("STRICT")))
         decision_fail(d, 422,
                       "This registry has only the \"compatibilityPolicy\" STRICT. It matters only "
@@ -149,7 +157,6 @@ static bool others_check(struct decision *d)
         decision_fail(d, 422,
                       "This registry cannot switch \"validateNewSchemas\" off. The mode IMPORT "
                       "takes a schema without checks.");
-    return has_any;
 }
 
 /* A field that is missing stays as it is, and one that is null is inherited again. */
@@ -159,6 +166,8 @@ void registry_put_config(struct decision *d)
     struct subject_settings own = own_of(d);
     bool has_others = others_check(d), has_level = json_get(d->body, "compatibility") != NULL;
     bool has_normalize = json_get(d->body, "normalize") != NULL;
+    if (slice_is_null(word) && decision_field(d->body, "normalize") == NULL)
+        leniency_refuse(d);
     if (has_level)
         own.compatibility = number_of(word, COMPATIBILITY_NAMES);
     if (decision_field(d->body, "normalize") != NULL)

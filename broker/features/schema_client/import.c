@@ -24,14 +24,6 @@ static bool is_unset(const struct sr_session *s)
     return s->status == SR_NOT_FOUND || s->status == 405 || s->status == 501;
 }
 
-/* With these values the source takes schemas that the target may refuse. */
-static bool is_lenient(const struct json *setting)
-{
-    if (slice_equals_text(setting->key, "compatibilityPolicy"))
-        return slice_equal_any_case(setting->text, SLICE("LENIENT"));
-    return slice_equals_text(setting->key, "validateNewSchemas") && setting->kind == JSON_FALSE;
-}
-
 static bool settings_get(struct sr_session *s, struct sr_subject *subject)
 {
     const struct json *config = sr_get(s, JSON_MAP, config_path(s, subject->name));
@@ -41,8 +33,8 @@ static bool settings_get(struct sr_session *s, struct sr_subject *subject)
     for (const struct json *it = config != NULL ? config->first : NULL; it != NULL; it = it->next)
         if (slice_equals_text(it->key, "normalize") && it->kind <= JSON_TRUE)
             subject->normalize = it->kind;
-        else if (is_lenient(it) || (names_have(SLICE(OTHER_SETTINGS), it->key) &&
-                                    (it->text.size > 0 || it->first != NULL)))
+        else if (names_have(SLICE(OTHER_SETTINGS), it->key) &&
+                 (it->text.size > 0 || it->first != NULL))
             subject->other = it->key;
     if (subject->name.size == 0)
         return true;

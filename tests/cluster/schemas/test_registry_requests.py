@@ -14,6 +14,7 @@ OWNER, RULES = {"properties": {"owner": "me"}}, {"domainRules": [{"name": "r"}]}
 SERIALIZED = {"schema": "CgdkZWZhdWx0IgMKAU1iBnByb3RvMw=="}
 REFERENCE = {"name": "R", "subject": "s", "version": 2}
 QUALIFIED = {"references": [{**REFERENCE, "subject": ":$:s"}]}
+LENIENT = {"compatibilityPolicy": "LENIENT", "validateNewSchemas": False, "aliasForDeks": "user"}
 
 
 def body(text=NEXT, **more):
@@ -111,11 +112,11 @@ READS = [
     ("POST /subjects/tagged/versions", body(TAGGED, propagateSchemaTags=True), {"id": 5}),
     ("POST /subjects/s/versions/2/tags", {"tagsToAdd": []}, 404),
     *(("PUT /config/s", {"compatibility": "FULL", name: value}, code) for name, value, code in [
-        ("compatibilityPolicy", "LENIENT", 422), ("validateNewSchemas", False, 422),
-        ("validateFields", True, 422), ("alias", "user", 422), ("aliasForDeks", "user", 422),
+        ("validateFields", True, 422), ("alias", "user", 422),
         ("compatibilityGroup", "major", 422), ("defaultMetadata", OWNER, 422),
         ("overrideMetadata", OWNER, 422), ("defaultRuleSet", RULES, 42210),
         ("overrideRuleSet", RULES, 42210)]),
+    *(("PUT /config/s", {name: value}, 422) for name, value in LENIENT.items()),
     ("PUT /mode/s", {"mode": "FORWARD"}, 42204),
     ("DELETE /contexts/$", 42211),
     ("DELETE /contexts/.none", {}),
@@ -137,7 +138,8 @@ CHANGES = [  # the rows of each list build on each other
       {"compatibility": "FULL", "normalize": True}),
      ("PUT /config/s", {"compatibility": None}, {"normalize": True}),
      ("DELETE /config/s", {"compatibilityLevel": "BACKWARD", "normalize": True}),
-     ("PUT /config/s", {"normalize": False}, {"normalize": False}),
+     ("PUT /config/t", {"compatibility": "FULL", **LENIENT}, {"compatibility": "FULL"}),
+     ("PUT /config/s", {"normalize": False, **LENIENT}, {"normalize": False}),
      ("PUT /config/s", {"normalize": None}, {}),
      ("GET /config/s", 40408)],
     [("PUT /mode/s", {"mode": "IMPORT"}, 42205),

@@ -166,6 +166,6 @@ def test_an_import_gives_out_no_id_that_it_left_out(make_cluster):
         schema(target, "import", url, status=1)
     lenient = {"compatibilityPolicy": "LENIENT"}
     with other_registry({"/subjects": [], "/config": lenient}) as (url, _):
-        assert "compatibilityPolicy" in schema(target, "import", url, status=1)
+        schema(target, "import", url)
     assert target.get("/subjects?deleted=true") == [":.c:kept"]
     assert target.register(":.c:new", '"float"') > gone and target.register("new", '"float"') > 9
