@@ -222,17 +222,28 @@ void sr_encoder_close(struct sr_encoder *e)
     e->schema = NULL;
 }
 
+static bool encode_as(struct sr_encoder *e, struct slice message, struct slice json,
+                      struct buffer *why)
+{
+    buffer_clear(&e->out);
+    envelope_begin(&e->out, e->id);
+    return schema_encode(e->schema, message.size > 0 ? message : SLICE_NULL, json, &e->out, why);
+}
+
+/* An export may go to another schema, whose first message has another name. A record that could be
+ * taken for another one has an "@type", which still has to fit. */
 bool sr_encode(struct sr_encoder *e, struct slice message, struct slice *bytes)
 {
     if (e->schema == NULL || slice_is_null(*bytes))
         return true;
-    buffer_clear(&e->out);
+    bool is_exported =
+        message.size > 0 && e->message.size == 0 && schema_type_of(e->schema) == SCHEMA_PROTOBUF;
+    struct buffer ignored = {0};
     buffer_clear(&e->why);
-    envelope_begin(&e->out, e->id);
-    if (e->message.size > 0 || schema_type_of(e->schema) != SCHEMA_PROTOBUF)
-        message = e->message;
-    if (!schema_encode(e->schema, message.size > 0 ? message : SLICE_NULL, *bytes, &e->out,
-                       &e->why))
+    bool fits = encode_as(e, is_exported ? message : e->message, *bytes, &e->why) ||
+                (is_exported && encode_as(e, SLICE_NULL, *bytes, &ignored));
+    buffer_deinit(&ignored);
+    if (!fits)
         return false;
     *bytes = buffer_slice(&e->out);
     return true;

@@ -178,6 +178,18 @@ def test_an_export_keeps_the_kind_of_each_event(nodes, kind, text, bodies):
     assert [plain(m["value"]) for m in search(Api(nodes), topic)["items"]] == values * 2
 
 
+def test_an_export_goes_to_a_schema_whose_message_has_another_name(nodes):
+    r, at = Registry(nodes, 1), ("--json", "--schema", "renamed", "-b", nodes.bootstrap())
+    text = 'syntax = "proto3"; message Shipment { int32 id = 1; }'
+    head = note(r.register("renamed", text, "PROTOBUF"), "")[:5]
+    line = {"topic": "old", "partition": 0, "offset": 0, "key": None, "value": {"id": 7},
+            "value_decoded_by": "1", "value_message": "Sent", "headers": []}
+    run("produce", "renamed", *at, stdin=json.dumps(line))
+    line["value"]["@type"] = "Sent"  # so its old schema had another message with these keys
+    assert "no message Sent" in run("produce", "renamed", *at, stdin=json.dumps(line), status=2)
+    assert [plain(m["value"]) for m in search(Api(nodes), "renamed")["items"]] == [head + b"\0\b\7"]
+
+
 def test_what_cannot_be_decoded_stays_and_is_reported(nodes):
     known = Registry(nodes, 1).register("mixed-value", NOTE)
     values = [note(known, "a"), b"text", None, note(999999, "b"), note(known, "c") + b"more"]
