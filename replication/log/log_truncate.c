@@ -48,7 +48,9 @@ static int cut_segments(struct log *log, int64_t offset)
         return found;
     atomic_store(&active->sealed, false);
     atomic_store(&active->indexed, false);
-    return segment_cut(active, position);
+    int err = segment_cut(active, position);
+    /* The new end is read from the last batch's offset, which no checksum covers. */
+    return err == 0 && active->end_offset > offset ? -EBADMSG : err;
 }
 
 /* Syncs everything that is left. The log is then flushed to its end. */

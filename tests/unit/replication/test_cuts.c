@@ -1,6 +1,8 @@
 /* Every cell of cuts.def, against a real log. */
 #include "tests/unit/replication/fail_once.h"
 
+#include <fcntl.h>
+
 #include "replication/partition/cut.h"
 #include "replication/partition/partition_internal.h"
 
@@ -122,4 +124,26 @@ LOG_TEST(no_row_lets_the_last_copy_go)
         if (is(row->records, "ALL_ASIDE"))
             assert_true(is(row->own, "NEVER"));
     }
+}
+
+/* No checksum covers a batch's offset, and the index lets the search skip that batch. */
+LOG_TEST(a_damaged_offset_before_the_cut_fails_only_the_log)
+{
+    struct partition_config c = {.log = log_config_default()};
+    struct partition_effects fx = {0};
+    char path[FS_PATH_MAX];
+    c.log.index_interval_bytes = 0;
+    struct log *log = open_new(&c.log);
+    for (int i = 0; i < END; i++)
+        append(log, 1, 5);
+    log_path(log, "00000000000000000000.log", path);
+    int fd = open(path, O_WRONLY);
+    assert_int_equal(pwrite(fd, "\1", 1, log_size_bytes(log) / END * (WATERMARK - 1) + 6), 1);
+    close(fd);
+    struct partition *p = partition_new(1, SLICE("t"), UUID_ZERO, 0, &c, log, WATERMARK);
+    p->role = PARTITION_FOLLOWER;
+    assert_int_equal(partition_cut(p, &(struct cut){CUT_DIVERGED, .offset = WATERMARK}, &fx),
+                     ERR_KAFKA_STORAGE_ERROR);
+    assert_true(log_is_failed(log) && partition_invariant(p));
+    partition_free(p);
 }
