@@ -49,16 +49,18 @@ static void unfinished_tell(const struct moment *m)
             size);
 }
 
-/* Restore points are many, and change all the time, so they are not read. `table` NULL: JSON. */
+/* Restore points are many, and change all the time, so they are not read. Nor are backups, if there
+ * is no folder for temporary files. `table` NULL: JSON. */
 static int cluster_list(struct moment *m, struct table *table)
 {
     struct catalog catalog = {.stored = &m->stored, .all = &m->all, .scratch = m->scratch};
-    int err = m->is_backup && m->scratch[0] == '\0' ? scratch_make(NULL, m->scratch) : 0;
+    bool reads = m->is_backup && (m->scratch[0] != '\0' || scratch_make(NULL, m->scratch) == 0);
+    int err = 0;
     catalog_fill(&catalog);
     FOR_EACH (e, catalog.list.items, catalog.list.count) {
         char time[32];
         time_text(e->point->written_ms, time);
-        if (err == 0 && m->is_backup)
+        if (err == 0 && reads)
             err = catalog_read(&catalog, e);
         if (table == NULL)
             entry_json(m, e, time);

@@ -157,6 +157,15 @@ def test_a_copy_without_empty_folders_is_a_backup(make_cluster, tmp_path):
     assert create(cluster, url)["copied_bytes"] == 0
 
 
+def test_a_list_needs_no_folder_to_write_in(make_cluster, tmp_path, monkeypatch):
+    url = tmp_path / "backup"
+    made = create(make_cluster(1), url)
+    with monkeypatch.context() as patch:
+        patch.setenv("TMPDIR", str(tmp_path / "none"))
+        assert made["time"] in said("backup", "list", url)
+        assert states(url) == [None]
+
+
 def test_two_restores_of_one_backup_give_out_other_producer_ids(make_cluster, tmp_path):
     cluster, ids = make_cluster(1), set()
     create(cluster, tmp_path / "backup")
