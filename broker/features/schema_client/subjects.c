@@ -238,13 +238,13 @@ int32_t *sr_versions(struct sr_session *s, struct slice subject, bool deleted, s
 
 /* --- Parsing --- */
 
-struct fetched {
+struct fetched_schema {
     struct imports imports;
     size_t bytes;
 };
 
 static bool imports_add(struct sr_session *s, const struct sr_version *v, int depth,
-                        struct fetched *all)
+                        struct fetched_schema *all)
 {
     FOR_EACH (r, v->references, v->references_count) {
         struct sr_version other;
@@ -271,7 +271,7 @@ static bool imports_add(struct sr_session *s, const struct sr_version *v, int de
 struct schema *sr_parse(struct sr_session *s, const struct sr_version *v)
 {
     struct schema *parsed = NULL;
-    struct fetched all = {0};
+    struct fetched_schema all = {0};
     struct buffer why = {0};
     if (!schema_type_read(v->type, &all.imports.type))
         sr_fail(s, SR_UNUSABLE, "The type " SLICE_FMT " is not known.", SLICE_ARG(v->type));
