@@ -12,6 +12,7 @@ from story import Harm, Partition, Story
 ONE_HARM_S = 5.0  # what one harm may cost a cluster that has recovered from all others
 RECOVERY_S = 10.0  # what anything else may cost, from the last begin or end of a harm
 CAUGHT_UP_S = 6.0  # a replica that has been well for so long has everything
+CRASHES = ("kill", "power", "eio")
 NOTICED_S = 2.0  # a record reaches the followers within this time
 
 
@@ -49,7 +50,9 @@ def _is_owed(plan: Plan, story: Story, partition: Partition, last_write: float,
              start: float, end: float) -> bool:
     harms = [harm for harm in story.harms if harm.kind not in MILD and harm.overlaps(start, end)]
     if [harm.kind for harm in harms] == ["unreached"]:  # it can still follow, and vote
-        return True
+        # "Who leads after a crash" in guarantees.md: there it counts as down.
+        return plan.clients.replicas > plan.clients.min_isr or not any(
+            harm.kind in CRASHES and harm.overlaps(harms[0].began_at, end) for harm in story.harms)
     return all(_has_quorum(plan, story, set(unwell), end)
                and _can_take_writes(plan, story, partition, set(unwell), last_write, end)
                for unwell in itertools.product(*(harm.nodes() for harm in harms)))

@@ -24,6 +24,8 @@ def story_of(harms):
     ([("slow", 1, 20, 60)], 5.1, 2, True),
     ([("kill", 1, 20, 60)], 30, 3, False),  # the partition needs it
     ([("unreached", 1, 20, 60)], 5.1, 3, True),  # it can follow
+    ([("unreached", 1, 10, 60), ("kill", 2, 20, 21)], 30, 3, False),
+    ([("unreached", 1, 10, 60), ("stop", 2, 20, 21)], 30, 3, True),
     ([("kill", 1, 20, 60), ("full", 2, 20, 60)], 49, 2, False),
     ([("kill", 1, 20, 60), ("full", 2, 20, 60)], 51, 2, True),
     ([("kill", 1, 20, 60), ("pause", 2, 20, 25)], 15.1, 2, True),
