@@ -106,8 +106,9 @@ static int option_read(struct args *a, char **words, int count, int *i)
         if (option == NULL)
             return unknown(a->command, "unknown option", word);
         value = word[2 + size] == '=' ? word + 3 + size : NULL;
-        bool has_value = value != NULL || (*i + 1 < count && words[*i + 1][0] != '-');
-        if (must_be_whole(option) && !has_value) /* --accept alone is --accept-loss */
+        /* --accept is --accept-loss, unless a name follows. An option or a path is no name. */
+        const char *next = *i + 1 < count ? words[*i + 1] : "-";
+        if (must_be_whole(option) && value == NULL && (next[0] == '-' || strpbrk(next, "./")))
             option = find_shortened(a->command->options, word + 2, size) ?: option;
         if (option->value == NULL && value != NULL)
             return say(STATUS_USAGE, "--%s takes no value", option->name);
