@@ -104,6 +104,7 @@ struct pruning {
     const struct catalog_pruning *how;
     struct catalog catalog;
     struct map kept; /* the address of a point -> its entry */
+    int64_t counted; /* kept backups that may be whole. A bad night takes no good one's place */
     int64_t unknown; /* the newest kept backup that cannot be read. It may need any earlier tail */
     int *has_whole;  /* for each history: 1 if a kept backup may be whole, 2 if one is */
 };
@@ -113,13 +114,16 @@ static int keep_or_not(struct pruning *p, struct catalog_entry *e)
 {
     char time[32];
     int *has_whole = &p->has_whole[e->history];
-    bool is_new = p->how->keep == 0 || (int64_t)p->kept.count < p->how->keep;
+    bool is_new = p->how->keep == 0 || p->counted < p->how->keep;
     if (e->point->written_ms == p->how->delete_ms || (!is_new && *has_whole == 2))
         return 0;
     int err = catalog_read(&p->catalog, e);
     int whole = e->state == CATALOG_WHOLE ? 2 : e->state == CATALOG_UNREADABLE;
+    if (whole == 0 && p->how->keep != 0)
+        is_new = (int64_t)p->kept.count < p->how->keep;
     if (err != 0 || (!is_new && whole <= *has_whole))
         return err;
+    p->counted += whole > 0;
     *has_whole = MAX(*has_whole, whole);
     map_put(&p->kept, MAP_KEY(e->point), e);
     if (e->state == CATALOG_UNREADABLE)

@@ -94,13 +94,14 @@ def test_a_partition_without_a_leader_costs_only_itself(make_cluster, tmp_path):
         api.create_topics(conn, [api.topic_spec("alone", -1, -1, assignments=[(0, [3])])])
     cluster.await_leader("alone")
     alone, values = fill(cluster, "alone", 5), fill(cluster, cluster.create_topic("t"), 5)
-    create(cluster, url)
+    create(cluster, url), create(cluster, url)
     fill(cluster, "alone", 10)
     cluster.stop(3)
     values += fill(cluster, "t", 10)
-    assert "alone-0 had no leader" in said("backup", "create", url, "--keep", 1,
-                                           "-b", cluster.address(1), status=1)
-    assert states(url) == ["whole", "incomplete"]
+    for keep in 2, 1:
+        assert "alone-0 had no leader" in said("backup", "create", url, "--keep", keep,
+                                               "-b", cluster.address(1), status=1)
+        assert states(url) == ["whole"] * keep + ["incomplete"]
     assert "alone-0 had no leader" in said("backup", "verify", url, status=1)
     restore = url, "--as", "again", "-r", 1, "-b", cluster.address(1)
     assert "--accept incomplete" in said("topic", "restore", "alone", *restore, status=1)
@@ -345,6 +346,7 @@ def test_fewer_or_other_brokers_serve_at_once(make_cluster, tmp_path):
     assert "not one of" in millrace("restore", lost, 2, url, "--accept", "all", status=1)
     for short in "--accept", "--acc":  # of --accept-loss
         assert "not one of" in millrace("restore", lost, 2, url, short, "--accept=all", status=1)
+    assert "bad configuration" in said("restore", "--accept", "/dev/null", url, status=1)
     millrace("restore", lost, 2, url, "--brokers", "2,3")
     for node in 2, 3:
         lost.start(node)
