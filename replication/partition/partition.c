@@ -483,10 +483,19 @@ enum error_code partition_read_within(struct partition *p, int64_t offset,
     return err;
 }
 
+/* A leader that has let go learns of its successor only with the metadata, which may be seconds
+ * later if its disk is slow. The successor may have committed more by then. */
+static bool knows_committed_end(const struct partition *p)
+{
+    bool has_let_go = (p->state.successor.named && p->proposed) ||
+                      (p->leaving && p->handover.missing == 0 && p->state.isr_count > 1);
+    return partition_watermark_is_known(p) && !has_let_go;
+}
+
 static enum error_code list_latest(const struct partition *p, enum partition_read_upto upto,
                                    int64_t *offset)
 {
-    if (upto != READ_TO_LOG_END && !partition_watermark_is_known(p))
+    if (upto != READ_TO_LOG_END && !knows_committed_end(p))
         return ERR_OFFSET_NOT_AVAILABLE;
     *offset = read_end(p, upto);
     return ERR_NONE;
@@ -498,8 +507,7 @@ static enum error_code list_by_time(struct partition *p, int64_t timestamp,
 {
     enum error_code err = log_find_timestamp(p->log, timestamp, read_end(p, upto), offset,
                                              record_timestamp, leader_epoch);
-    if (err == ERR_NONE && *offset < 0 && upto != READ_TO_LOG_END &&
-        !partition_watermark_is_known(p))
+    if (err == ERR_NONE && *offset < 0 && upto != READ_TO_LOG_END && !knows_committed_end(p))
         return ERR_OFFSET_NOT_AVAILABLE; /* it may be committed, which is not known yet */
     return err;
 }

@@ -540,6 +540,13 @@ LOG_TEST(a_follower_that_is_refused_again_and_again_is_proposed_ever_more_rarely
     partition_free(p);
 }
 
+static enum error_code end_told(struct partition *p)
+{
+    int64_t offset, timestamp;
+    int32_t epoch;
+    return partition_list_offset(p, -1, READ_TO_HIGH_WATERMARK, &offset, &timestamp, &epoch);
+}
+
 /* The successor fetches one record each second, up to `reach`. Returns when the verdict came. */
 static int64_t verdict_ms(int records, int reach, bool needed, enum handover_verdict expected)
 {
@@ -562,8 +569,10 @@ static int64_t verdict_ms(int records, int reach, bool needed, enum handover_ver
     }
     assert_int_equal(fx.proposal.verdict, expected);
     assert_int_equal(produce(p, 1), ERR_NOT_LEADER_OR_FOLLOWER);
-    s = state_of(1, 3, 3, 3); /* it is called off */
+    assert_int_equal(end_told(p), ERR_OFFSET_NOT_AVAILABLE); /* the successor may lead already */
+    s = state_of(1, 3, 3, 3);                                /* it is called off */
     assert_int_equal(partition_apply(p, &s, seconds * 1000, &fx), ERR_NONE);
+    assert_int_equal(end_told(p), ERR_NONE);
     assert_int_equal(produce(p, 1), ERR_NONE);
     assert_int_equal(log_truncate_fully(partition_log(p), 0), ERR_NONE); /* for the next call */
     partition_free(p);
@@ -588,8 +597,10 @@ LOG_TEST(a_leader_that_stops_waits_for_all_and_lets_nobody_join_with_less)
     assert_int_equal(produce(p, 1), ERR_NONE);
     assert_int_equal(partition_leave(p, 2), HANDOVER_WAITS);
     assert_int_equal(produce(p, 1), ERR_NOT_LEADER_OR_FOLLOWER);
+    assert_int_equal(end_told(p), ERR_NONE);
     assert_int_equal(fetched(p, 2, 3, 1, &fx), ERR_NONE);
     assert_int_equal(partition_leave(p, 10), HANDOVER_READY);
+    assert_int_equal(end_told(p), ERR_OFFSET_NOT_AVAILABLE);
     assert_int_equal(fetched(p, 3, 3, 0, &fx), ERR_NONE);
     assert_false(fx.propose);
     assert_int_equal(fetched(p, 3, 3, 1, &fx), ERR_NONE);
