@@ -78,6 +78,13 @@ class Plan:
     def has_write_caching(self) -> bool:
         return self.clients.topic_settings.get("write.caching") == "true"
 
+    @property
+    def nodes_max(self) -> int:
+        """Clients know so many addresses, and some of them never get a node."""
+        added = sum({"add": 1, "drain": 1, "replace": 3}.get(step.kind, 0)
+                    for act in self.acts for step in act.steps)
+        return self.nodes + max(added, 4)
+
     def numbers(self) -> list[int]:
         return [step.number for act in self.acts for step in act.steps]
 

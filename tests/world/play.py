@@ -37,7 +37,7 @@ class Play:
         self.cluster = Cluster(plan, programs, self.story)
         self.harms, self.watch = Harms(self.cluster), Watch(self.cluster)
         self.clients = Clients(random.Random(f"{plan.seed} clients"),
-                               {n: (model.address(n), BROKER_PORT) for n in IDS[:plan.nodes + 4]},
+                               {n: (model.address(n), BROKER_PORT) for n in IDS[:plan.nodes_max]},
                                plan.clients)
         self.operator = Operator(self.cluster, self.harms, self.watch, self.clients)
 
