@@ -111,6 +111,10 @@ def swap_addresses(cluster):
 
 def count(cluster):
     stop, *counting = section("Count")[0].splitlines()
+    # An order that was on its way to a killed container is stored, but the publisher learns that
+    # only when its request times out. Compose would not wait so long for it to stop.
+    until("the publisher knows of all orders", PATIENCE_S,
+          lambda: set(received(cluster)) <= set(sent(cluster)))
     cluster.shell(stop)
     orders = sent(cluster)
     until("the last order is received", PATIENCE_S, lambda: set(orders) <= set(received(cluster)))
