@@ -18,6 +18,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/text/address.h"
+#include "replication/reserve.h"
 
 #define ROLE_WAIT_MS 500
 #define LOG_DIRS_MAX 32
@@ -308,6 +309,8 @@ int node_data_open(struct node *n, const struct quorum_callbacks *quorum,
         rc = folders_tell_apart(dirs, &count);
     if (rc == 0)
         rc = folders_check(&n->config, dirs, count, n->records_cluster_id);
+    for (int i = 0; rc == 0 && i < count; i++)
+        reserve_before_start(&fs_real, dirs[i], config_number(&n->config, CONFIG_LOG_RESERVE));
     /* The quorum starts first, because its folder's lock shows whether another process uses this
      * data. */
     if (rc == 0)

@@ -7,6 +7,8 @@
  *    ^                                      |
  *    +---- twice its size is free again ----+
  */
+#include "replication/reserve.h"
+
 #include <errno.h>
 #include <stdio.h>
 
@@ -17,6 +19,8 @@
 #define ROOM      2 /* this many times the reserve must be free before appends are accepted again */
 /* A start sees more free space than there is: the metadata log has not allocated its files yet. */
 #define ROOM_AT_START 3
+/* With less than this part of the reserve free, the metadata's database may not be made. */
+#define FULL_AT_START 16
 
 static void file_path(const struct log_dir *dir, char path[FS_PATH_MAX])
 {
@@ -55,6 +59,16 @@ static bool is_held(const struct replicas *rs, const struct log_dir *dir)
         return false;
     rs->fs->close(rs->fs->arg, file);
     return true;
+}
+
+void reserve_before_start(const struct fs *fs, const char *dir, int64_t reserve_bytes)
+{
+    char path[FS_PATH_MAX];
+    snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
+    int64_t free_bytes = fs->free_bytes(fs->arg, dir);
+    /* reserve_open() then finds no file, and reports the full disk. */
+    if (free_bytes >= 0 && free_bytes < reserve_bytes / FULL_AT_START)
+        (void)!fs->remove(fs->arg, path);
 }
 
 void reserve_open(struct replicas *rs)

@@ -3,7 +3,7 @@ import time
 
 import pytest
 
-from millrace_cluster import ScriptFailed
+from millrace_cluster import ScriptFailed, until
 from raw import api
 from raw.records import batch, batches
 
@@ -72,3 +72,12 @@ def test_stop_ends_a_node_that_has_not_found_its_cluster(make_cluster):
     with pytest.raises(ScriptFailed, match="not ready"):
         cluster.run("--timeout", 1, "start", 1)
     bounded_stop(cluster, 1)
+
+
+def test_a_node_starts_on_a_disk_that_became_full_while_it_was_down(cluster):
+    """If all disks are full, only a node that runs can delete something."""
+    cluster.stop(1)
+    cluster.fill(1)
+    cluster.start_only(1)
+    until(lambda: "reserve=" in cluster.log(1), 10, "a line about the full disk")
+    until(lambda: cluster.log(1).count("node: started") == 2, 10, "its start")
