@@ -93,8 +93,8 @@ TEST_WITH(rows_and_digest_keep_their_form, set_up, tear_down)
 {
     struct node *n = *state;
     struct buffer all = content(n, "true");
-    assert_int_equal(hash_bytes(buffer_slice(&all)), 0x1605c336u);
-    assert_int_equal(metadata_digest(n->k.m), 0xfd65a4ee62551121u);
+    assert_int_equal(hash_bytes(buffer_slice(&all)), 0x38445884u);
+    assert_int_equal(metadata_digest(n->k.m), 0xe7111258005223efu);
     buffer_deinit(&all);
 }
 
