@@ -8,7 +8,7 @@ import model
 from damage import rot, wipe
 from hardware import HARDWARE
 from model import MODEL, MS, SECOND
-from nodes import BROKER_PORT, IDS, Cluster, Node
+from nodes import BROKER_PORT, Cluster, Node
 from plan import DAMAGE, DISKS, DOWN
 from story import Harm
 
@@ -32,15 +32,17 @@ def slow_sync_ns(choice: float) -> int:
 
 
 class Harms:
-    """The links, disks and clocks are always those of the plan, plus the present harms."""
+    """The links, disks and clocks are always those of the plan, plus the present harms. The links
+    between two clusters are left alone."""
 
     def __init__(self, cluster: Cluster) -> None:
         self.cluster, self.story, self.plan = cluster, cluster.story, cluster.plan
         self.full: dict[tuple[int, int], int] = {}  # the capacity of each disk that is full
         MODEL.tick_ns, MODEL.window_bytes = TICK_NS, self.plan.window_bytes
         MODEL.preempts_one_in = self.plan.preempts_one_in
-        rng = random.Random(f"{self.plan.seed} clocks")
-        self.clock_errors_ns = {n: rng.randrange(-5 * MS, 5 * MS) for n in IDS}
+        self.place = cluster.place
+        rng = random.Random(f"{self.plan.seed} clocks{self.place.name}")
+        self.clock_errors_ns = {n: rng.randrange(-5 * MS, 5 * MS) for n in self.place.ids}
         for n in range(model.HOSTS):
             for client in 0, model.HOSTS - 1:
                 MODEL.links[n][client].delay_ns = MODEL.links[client][n].delay_ns = CLIENTS_DELAY_NS
@@ -48,27 +50,32 @@ class Harms:
 
     def _apply(self) -> None:
         hardware = HARDWARE[self.plan.hardware]
-        for n in IDS:
-            MODEL.hosts[n].wall_ahead_ns = model.WALL_AHEAD_NS + self.clock_errors_ns[n]
-            for number, disk in enumerate(MODEL.hosts[n].disks):
+        for n in self.place.ids:
+            host = MODEL.hosts[self.place.host(n)]
+            host.wall_ahead_ns = model.WALL_AHEAD_NS + self.clock_errors_ns[n]
+            for number, disk in enumerate(host.disks):
                 hardware.apply_to_disk(disk)
                 disk.sync_jitter_ns, disk.cold_one_in = disk.sync_ns // 2, self.plan.cold_one_in
                 disk.capacity_bytes = self.full.get((n, number), CAPACITY_BYTES)
                 disk.hangs, disk.notes_changes = model.HANGS_NEVER, True
-            for other in IDS:
-                link = MODEL.links[n][other]
+            for other in self.place.ids:
+                link = self._link(n, other)
                 hardware.apply_to_link(link)
                 link.delay_ns *= n != other
                 link.jitter_ns = link.delay_ns // 4
                 link.bytes_per_s = link.loses_one_in = link.is_cut = link.closed_port = 0
         for harm in self.story.present_harms():
             self._harm_host(harm)
-            for other in IDS:
+            for other in self.place.ids:
                 if other != harm.node:
                     self._harm_links(harm, other)
 
+    def _link(self, node: int, other: int) -> model.Link:
+        link: model.Link = MODEL.links[self.place.host(node)][self.place.host(other)]
+        return link
+
     def _harm_host(self, harm: Harm) -> None:
-        host = MODEL.hosts[harm.node]
+        host = MODEL.hosts[self.place.host(harm.node)]
         if harm.kind == "clock":
             host.wall_ahead_ns += WRONG_BY_S[int(harm.choice * len(WRONG_BY_S))] * SECOND
         elif harm.kind == "slow":
@@ -79,7 +86,7 @@ class Harms:
             host.disks[harm.other].hangs = max(hangs, host.disks[harm.other].hangs)
 
     def _harm_links(self, harm: Harm, other: int) -> None:
-        out, back = MODEL.links[harm.node][other], MODEL.links[other][harm.node]
+        out, back = self._link(harm.node, other), self._link(other, harm.node)
         if harm.kind == "isolate" or harm.kind == "cut" and other == harm.other:
             out.is_cut = back.is_cut = True
         elif harm.kind == "deaf":

@@ -22,13 +22,30 @@ OPERATOR_HOST = model.HOSTS - 1
 IDS = range(1, OPERATOR_HOST)
 RESTART_S = 1.0  # as a service manager waits
 STOP_S_MAX = 100  # guarantees.md allows 65 s for the leaderships, and operations.md 20 for the logs
+COMMANDS = itertools.count()
+
+
+class Place(NamedTuple):
+    """Where a cluster is. A world has room for several, and each counts its nodes from 1."""
+    hosts: range = IDS
+    name: str = ""  # in the story
+
+    @property
+    def ids(self) -> range:
+        return range(1, len(self.hosts) + 1)
+
+    def host(self, node: int) -> int:
+        return self.hosts[node - 1]
+
+    def address(self, node: int) -> str:
+        return model.address(self.host(node))
 
 
 class Programs(NamedTuple):
     today: Path
     released: Path
     variables: dict[str, str]
-    on_start: Callable[[int, int], None]  # gets the node and its pid, before its first turn
+    on_start: Callable[[int, int], None]  # gets the host and the pid, before its first turn
 
 
 class Outcome(NamedTuple):
@@ -51,29 +68,33 @@ def in_thread(story: Story, work: Callable[[], None]) -> threading.Thread:
 class Node:
     """It runs unless somebody holds it down."""
 
-    def __init__(self, number: int, plan: Plan, programs: Programs, story: Story) -> None:
+    def __init__(self, number: int, plan: Plan, programs: Programs, story: Story,
+                 place: Place) -> None:
         self.id, self.plan, self.programs, self.story = number, plan, programs, story
+        self.place, self.at = place, place.host(number)
         is_old = plan.released and number <= plan.nodes
         self.program = programs.released if is_old else programs.today
-        self.host, self.log = MODEL.hosts[number], ROOT / f"{number}.log"
-        self.folders = [model.disk_folder(number, disk) for disk in range(plan.disks)]
-        self.rng = random.Random(f"{plan.seed} node {number}")
+        self.host, self.log = MODEL.hosts[self.at], ROOT / f"{self.at}.log"
+        self.file = ROOT / f"{self.at}.properties"
+        self.folders = [model.disk_folder(self.at, disk) for disk in range(plan.disks)]
+        self.rng = random.Random(f"{plan.seed} node {self.at}")
         self.process: Process | None = None
         self.holds = 1
         self.is_paused = self.is_stopping = False
         for folder in self.folders:
             folder.mkdir(parents=True)
-        (ROOT / f"{number}.properties").write_text(
+        self.file.write_text(
             "".join(f"{name}={value}\n" for name, value in self._settings().items()))
         self.host.is_off = True
 
     def _settings(self) -> dict[str, object]:
-        own, voters = model.address(self.id), range(1, self.plan.voters + 1)
+        address = self.place.address
+        own, voters = address(self.id), range(1, self.plan.voters + 1)
         finding = ({"controller.quorum.voters":
-                    ",".join(f"{n}@{model.address(n)}:{QUORUM_PORT}" for n in voters)}
+                    ",".join(f"{n}@{address(n)}:{QUORUM_PORT}" for n in voters)}
                    if self.id in voters else
                    {"controller.quorum.bootstrap.servers":
-                    ",".join(f"{model.address(n)}:{QUORUM_PORT}" for n in voters)})
+                    ",".join(f"{address(n)}:{QUORUM_PORT}" for n in voters)})
         return {"node.id": self.id, **finding, **NODE_SETTINGS, **self.plan.settings,
                 "listeners": f"PLAINTEXT://{own}:{BROKER_PORT},CONTROLLER://{own}:{QUORUM_PORT}",
                 "http.listener": f"http://{own}:{HTTP_PORT}",
@@ -89,11 +110,10 @@ class Node:
         if self.host.is_off:
             self.host.is_off = False
             self.host.monotonic_ahead_ns = self.rng.randrange(5, 10**5) * SECOND - MODEL.now_ns
-        process = self.process = Process(
-            self.id, [self.program, "server", ROOT / f"{self.id}.properties"], self.log,
-            self.programs.variables)
+        process = self.process = Process(self.at, [self.program, "server", self.file], self.log,
+                                         self.programs.variables)
         process.pause(self.is_paused)
-        self.programs.on_start(self.id, process.pid)
+        self.programs.on_start(self.at, process.pid)
         in_thread(self.story, functools.partial(self._watch, process, time.monotonic()))
 
     def _has_had(self, kinds: tuple[str, ...], since: float) -> bool:
@@ -155,17 +175,19 @@ class Node:
 
 
 class Cluster:
-    def __init__(self, plan: Plan, programs: Programs, story: Story) -> None:
-        self.plan, self.programs, self.story = plan, programs, story
+    def __init__(self, plan: Plan, programs: Programs, story: Story,
+                 place: Place = Place()) -> None:
+        self.plan, self.programs, self.story, self.place = plan, programs, story, place
         self.nodes: dict[int, Node] = {}
         self.members: list[int] = []
-        self.commands = itertools.count()
 
-    def add(self) -> Node:
+    def add(self, starts: bool = True) -> Node:
+        """A node that does not start is held down, until its `release`."""
         number = len(self.nodes) + 1
-        node = self.nodes[number] = Node(number, self.plan, self.programs, self.story)
+        node = self.nodes[number] = Node(number, self.plan, self.programs, self.story, self.place)
         self.members.append(number)
-        node.release()
+        if starts:
+            node.release()
         return node
 
     def well(self) -> list[int]:
@@ -174,12 +196,14 @@ class Cluster:
         return [n for n in self.members
                 if not any(n in harm.nodes() for harm in harms if harm.kind not in MILD)]
 
+    def brokers(self, nodes: list[int]) -> str:
+        return ",".join(f"{self.place.address(n)}:{BROKER_PORT}" for n in nodes)
+
     def run(self, *words: object, at: list[int], limit_s: float = 30) -> Outcome:
         """Runs a command of today's version on the operator's machine."""
-        output = ROOT / f"command-{next(self.commands)}"
-        brokers = ",".join(f"{model.address(n)}:{BROKER_PORT}" for n in at)
-        process = Process(OPERATOR_HOST, [self.programs.today, *map(str, words), "-b", brokers],
-                          output)
+        output = ROOT / f"command-{next(COMMANDS)}"
+        process = Process(OPERATOR_HOST,
+                          [self.programs.today, *map(str, words), "-b", self.brokers(at)], output)
         status = process.wait(limit_s)
         process.kill()
         return Outcome(status, output.read_text(errors="replace").strip())

@@ -13,13 +13,14 @@ from pathlib import Path
 from typing import Any
 
 import judge
+import kinds
 import model
 import truth
 from clients import Clients
 from hardware import HARDWARE
 from harms import Harms, thin_bytes_per_s
 from nodes import BROKER_PORT, IDS, Cluster, Node, Programs, in_thread
-from plan import EVERYBODY, HARMS, WHILE_WORK_LASTS, Act, Plan, Step, draw
+from plan import EVERYBODY, HARMS, WHILE_WORK_LASTS, Act, Plan, Step
 from story import Story
 from tasks import BURST_BYTES, Operator
 from watch import Watch, until
@@ -62,6 +63,12 @@ class Play:
                                 *judge.needless_losses(self.story, self.clients.lost_acks1)]
         if is_whole:
             truth.check_all_well(self.cluster)
+
+    def summary(self) -> object:
+        return self.clients.summary()
+
+    def nodes(self) -> list[Node]:
+        return list(self.cluster.nodes.values())
 
     def _await_whole(self, limit_s: float) -> bool:
         if not (is_whole := until(self.watch.is_whole, limit_s, 0.25)):
@@ -157,12 +164,13 @@ def debugger(node_to_debug: int, commands: list[str]) -> Any:
 def main() -> None:
     gc.disable()  # it would close forgotten sockets at moments that the seed does not decide
     options = json.loads(sys.argv[1])
-    plan = draw(options["seed"])
+    plan = kinds.draw(options["kind"], options["seed"])
     plan = plan if options["only"] is None else plan.only(options["only"])
     model.begin()
     on_start = debugger(options["gdb"], options["gdb_words"])
-    play = Play(plan, Programs(Path(options["today"]), Path(options["released"]),
-                               options["variables"], on_start))
+    play = kinds.module(options["kind"], "play").Play(
+        plan, Programs(Path(options["today"]), Path(options["released"]), options["variables"],
+                       on_start))
     in_thread(play.story, play.run).join()
     story, trace = play.story, f"{model.MODEL.trace % 2**64:016x}"
     logs = sorted(model.ROOT.glob("*.log"))
@@ -176,8 +184,8 @@ def main() -> None:
     print(json.dumps({
         "findings": story.findings, "story": story.lines, "turns": model.MODEL.turns,
         "trace": trace + hashlib.sha1(b"".join(map(Path.read_bytes, logs))).hexdigest()[:16],
-        "seconds": time.monotonic() - story.began_at, "work": play.clients.summary()}), flush=True)
-    for node in play.cluster.nodes.values():
+        "seconds": time.monotonic() - story.began_at, "work": play.summary()}), flush=True)
+    for node in play.nodes():
         # A build that counts its lines writes them when it ends.
         node.stop() if options["stops"] else node.kill()
     os._exit(0)

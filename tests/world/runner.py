@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
-from plan import draw
+from kinds import KINDS, draw
 
 HERE = Path(__file__).resolve().parent
 BUILD = Path(os.environ.get("MILLRACE_BUILD_DIR", HERE.parents[1] / "build")).resolve()
@@ -53,12 +53,14 @@ class Runner:
             self.cores.put(str(core) if options.jobs >= len(allowed) else "")
 
     def folder(self, seed: int, only: list[int] | None) -> Path:
-        return self.options.logs.resolve() / f"{seed}{'-shortened' * (only is not None)}"
+        kind = f"{self.options.kind}-" * (self.options.kind != KINDS[0])
+        return self.options.logs.resolve() / f"{kind}{seed}{'-shortened' * (only is not None)}"
 
     def play(self, seed: int, only: list[int] | None) -> Result:
         options = self.options
-        given = {"seed": seed, "only": only, "today": str(options.binary.resolve()),
-                 "released": last_release() if draw(seed).released else "",
+        given = {"kind": options.kind, "seed": seed, "only": only,
+                 "today": str(options.binary.resolve()),
+                 "released": last_release() if draw(options.kind, seed).released else "",
                  "variables": dict(each.split("=", 1) for each in options.variable),
                  "gdb": options.gdb, "gdb_words": shlex.split(options.gdb_options),
                  "keeps": options.verbose, "stops": options.stop,
@@ -81,7 +83,7 @@ class Runner:
 
     def shorten(self, result: Result) -> Result:
         """Leaves out whole acts, and then single steps, as long as the same rule is broken."""
-        plan, rule = draw(result.seed), result.findings[0][0]
+        plan, rule = draw(self.options.kind, result.seed), result.findings[0][0]
         numbers = plan.numbers() if result.only is None else result.only
         acts = [[step.number for step in act.steps] for act in plan.acts]
         for left_out in [*acts[::-1], *([n] for act in acts if len(act) > 1 for n in act)]:
@@ -94,6 +96,8 @@ class Runner:
     def command(self, result: Result) -> str:
         words = ["tests/world/run", str(result.seed), "--binary", str(self.options.binary),
                  *(f"--variable={each}" for each in self.options.variable)]
+        if self.options.kind != KINDS[0]:
+            words.append(f"--kind={self.options.kind}")
         if result.only is not None:
             words.append("--only=" + ",".join(map(str, result.only)))
         return shlex.join(words)
@@ -143,6 +147,7 @@ def parse(words: Iterable[str]) -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="tests/world/run", description=__doc__)
     add = parser.add_argument
     add("seeds", nargs="?", type=numbers, help="such as 3,7-9")
+    add("--kind", choices=KINDS, default=KINDS[0], help="what the seeds play")
     add("--fresh", type=int, metavar="COUNT", help="run so many new seeds")
     add("--hours", type=float, help="run new seeds for so long")
     add("--jobs", type=int, default=0, help="default: 1, and with new seeds one for each core")
@@ -163,7 +168,7 @@ def parse(words: Iterable[str]) -> argparse.Namespace:
     if not options.seeds and (options.fresh or options.hours or 0) <= 0:
         parser.error("that is no seed to run")
     for seed in options.seeds or []:
-        if missing := set(options.only or []) - set(draw(seed).numbers()):
+        if missing := set(options.only or []) - set(draw(options.kind, seed).numbers()):
             parser.error(f"seed {seed} has no step {min(missing)}")
     if not all("=" in each for each in options.variable):
         parser.error("--variable takes NAME=VALUE")

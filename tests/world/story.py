@@ -41,6 +41,11 @@ class Story:
     regrouped_at: float = math.inf  # when a drain first moved a vote
     lines: list[str] = field(default_factory=list)
     findings: list[Finding] = field(default_factory=list)
+    name: str = ""  # of its cluster, if the world has several
+
+    def of(self, name: str) -> "Story":
+        """Returns the story of one of several clusters. Lines and findings go to this one."""
+        return Story(self.began_at, lines=self.lines, findings=self.findings, name=f"{name}: ")
 
     def clock(self, moment: float) -> str:
         """As in the nodes' logs."""
@@ -48,10 +53,10 @@ class Story:
         return f"{minutes:02.0f}:{seconds:06.3f}"
 
     def tell(self, text: str) -> None:
-        self.lines.append(f"{self.clock(time.monotonic())} {text}")
+        self.lines.append(f"{self.clock(time.monotonic())} {self.name}{text}")
 
     def find(self, rule: str, text: str) -> None:
-        self.findings.append(Finding(rule, f"at {self.clock(time.monotonic())}, {text}"))
+        self.findings.append(Finding(rule, f"at {self.clock(time.monotonic())}, {self.name}{text}"))
 
     def present_harms(self) -> list[Harm]:
         return [harm for harm in self.harms if harm.ended_at == math.inf]

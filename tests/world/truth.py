@@ -2,7 +2,6 @@
 import re
 import socket
 
-import model
 from nodes import HTTP_PORT, Cluster
 from story import Harm
 from watch import until
@@ -14,19 +13,19 @@ GONE = ("kill", "power", "stop", "pause", "isolate", "deaf", "closed")  # it is 
 HALF_BROKEN = ("hang", "freeze", "full", "mute", "unreached")
 
 
-def probe(node: int, name: str) -> int | None:
+def probe(address: str, name: str) -> int | None:
     try:
         with socket.socket() as sock:
             sock.settimeout(1)
-            sock.connect((model.address(node), HTTP_PORT))
-            sock.sendall(f"GET /{name} HTTP/1.0\r\nHost: {model.address(node)}\r\n\r\n".encode())
+            sock.connect((address, HTTP_PORT))
+            sock.sendall(f"GET /{name} HTTP/1.0\r\nHost: {address}\r\n\r\n".encode())
             return int(sock.recv(4096)[9:12] or 0)
     except OSError:
         return None
 
 
 def _expect_probe(cluster: Cluster, node: int, name: str, expected: int, harm: Harm) -> None:
-    if (status := probe(node, name)) != expected:
+    if (status := probe(cluster.place.address(node), name)) != expected:
         cluster.story.find("truth", f"/{name} of node {node} says {status} beside the harm "
                                     f"{harm.kind} of node {harm.node}")
 
@@ -55,7 +54,8 @@ def check_reported(cluster: Cluster, harm: Harm) -> None:
 def await_ready(cluster: Cluster) -> None:
     """The cluster is whole, and no harm is left. A demotion may still have to end."""
     def waiting() -> list[int]:
-        return [node for node in cluster.members if probe(node, "readyz") != 200]
+        return [node for node in cluster.members
+                if probe(cluster.place.address(node), "readyz") != 200]
 
     if not until(lambda: not waiting(), FORGOTTEN_S):
         cluster.story.find("truth", f"all is well, but the nodes {waiting()} are not ready")

@@ -5,7 +5,6 @@ from collections.abc import Callable
 from struct import pack
 from typing import NamedTuple, TypeVar
 
-import model
 from clients.wire import Api, Connection, Lost, Reader
 from nodes import BROKER_PORT, Cluster
 from story import Partition, Placement
@@ -72,7 +71,8 @@ class Watch:
         with self.lock:
             try:
                 if node not in self.connections:
-                    self.connections[node] = Connection((model.address(node), BROKER_PORT), "watch")
+                    address = self.cluster.place.address(node), BROKER_PORT
+                    self.connections[node] = Connection(address, "watch")
                 self.connections[node].send(METADATA, pack(">ib", -1, 0), _give_up)
                 answer = self.connections[node].receive(METADATA, _give_up)
             except Lost:
