@@ -1,5 +1,6 @@
 /* All chance comes from the seed, also that which programs ask of the kernel and of OpenSSL. */
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/random.h>
 #include <unistd.h>
@@ -45,6 +46,12 @@ ssize_t getrandom(void *out, size_t size, unsigned flags)
 int getentropy(void *out, size_t size)
 {
     return getrandom(out, size, 0) < 0 ? -1 : 0;
+}
+
+/* librdkafka draws its pauses so, and would seed them with the address of a thread. */
+int rand_r(unsigned *state)
+{
+    return own_thread == NULL ? REAL(rand_r)(state) : (int)chance_below(RAND_MAX);
 }
 
 int RAND_bytes(unsigned char *out, int size)
