@@ -86,7 +86,8 @@ def stalls(plan: Plan, story: Story, writes: list[Write], until: float) -> Itera
 
 
 def _has_failed(harm: Harm, write: Write) -> bool:
-    return harm.kind not in (*MILD, "stop", "full") and write.broker in harm.nodes()
+    """A thin link is never silent, so it cuts nobody off. Lost packets can."""
+    return harm.kind not in (*MILD, "stop", "full", "thin") and write.broker in harm.nodes()
 
 
 def _is_excused(story: Story, write: Write) -> bool:

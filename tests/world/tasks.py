@@ -1,7 +1,9 @@
 """The operator's planned work, done with the commands of the manual."""
 import json
 import random
+import re
 import time
+from collections.abc import Callable
 
 from clients import Clients
 from harms import Harms
@@ -41,7 +43,8 @@ class Operator:
         return any(harm.kind not in MILD and harm.overlaps(max(whole_at, since - 10), float("inf"))
                    for harm in self.story.harms)
 
-    def command(self, *words: object) -> Outcome:
+    def command(self, *words: object,
+                is_right_refusal: Callable[[str], bool] = lambda text: False) -> Outcome:
         """A command that fails beside a harm is given again, as an operator would."""
         line, first_at = " ".join(map(str, words)), time.monotonic()
         self.story.tell(f"millrace {line}")
@@ -54,6 +57,8 @@ class Operator:
                 return outcome
             said = " / ".join(outcome.text.splitlines()[-3:])
             self.story.tell(f"status {outcome.status}: {said}")
+            if outcome.status == 1 and is_right_refusal(outcome.text):
+                return outcome
             if not self._was_disturbed(began_at) or time.monotonic() > first_at + 3 * WORK_S:
                 how = f"did not end in {WORK_S} s" if outcome.status is None else "failed"
                 self.story.find("work", f"`millrace {line}` {how}: {said}")
@@ -72,8 +77,21 @@ class Operator:
         topic, index = self._partition()
         replicas = self.watch.latest.partitions[topic, index].replicas[::-1]
         self._move(topic, index, replicas[:self.plan.clients.replicas])
-        self.story.tell("millrace leader elect")
-        self.cluster.run("leader", "elect", "--yes", at=[node.id])  # it may refuse a demoted node
+        self.command("leader", "elect", "--yes", is_right_refusal=self._names_only_unfit_leaders)
+
+    def _names_only_unfit_leaders(self, text: str) -> bool:
+        """A preferred leader may be demoted after a harm, or still copy a replica that moves."""
+        harmed = {node for harm in self.story.harms if harm.kind not in ("far", "clock")
+                  for node in harm.nodes()}
+        any(self.watch.view(node) for node in self.cluster.well())
+
+        def is_unfit(line: str) -> bool:
+            named = re.search(r"preferred leader was not available for (\S+)-(\d+)", line)
+            state = named and self.watch.latest.partitions.get((named[1], int(named[2])))
+            return bool(state and (state.replicas[0] in harmed
+                                   or len(state.replicas) > self.plan.clients.replicas))
+
+        return all(is_unfit(line) for line in text.splitlines() if not line.startswith("elected"))
 
     def _partition(self) -> tuple[str, int]:
         topic = self.rng.choice(["acks1", "idempotent", *self.clients.topics])

@@ -44,6 +44,7 @@ def test_a_partition_must_take_writes_while_it_can(harms, pause_s, min_isr, is_f
     ([("slow", 1, 10, 30)], True),
     ([("stop", 1, 20, 30)], True),
     ([("full", 1, 19, 30)], True),  # it can hand over
+    ([("thin", 1, 10, 30)], True),
     ([("kill", 2, 20, 30)], True),
     ([("kill", 1, 25, 30)], True),  # the followers had time enough
     ([("kill", 1, 20.1, 30)], False),
