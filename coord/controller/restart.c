@@ -10,8 +10,11 @@
 #include "coord/metadata/voters.h"
 
 #define SHOWN_MAX 20 /* most lines of one kind */
-/* A slow replica is always a few of its syncs behind. Writes wait about so long when it joins. */
-#define BEHIND_MS_MAX 5000
+/* A follower under a load always lacks something, so lacking nothing cannot be asked. One that had
+ * the whole log so recently keeps up. For the others the bytes count: they may just have left the
+ * ISR, or their partition was idle. Even a slow disk or link copies so few at once. */
+#define BEHIND_MS_MAX    5000
+#define LACKED_BYTES_MAX (256 << 10)
 
 struct restart {
     const struct image *img;
@@ -19,13 +22,11 @@ struct restart {
     int32_t node_id;
     struct buffer *out;
     int in_the_way, pausing;
-    int64_t lacked_bytes; /* by slow replicas that are needed, and have not caught up */
+    int64_t lacked_bytes; /* by slow replicas that are needed, and do not keep up */
 };
 
-/* Counts the slow replicas that have caught up. They join the ISR as soon as the node has left it.
- * What the others lack is added to *lacked_bytes. */
-static int reserve_count(const struct restart *r, const struct image_topic *topic, int32_t index,
-                         int64_t *lacked_bytes)
+/* Counts the slow replicas that join the ISR when the node has left it, and what they lack. */
+static int reserve_count(struct restart *r, const struct image_topic *topic, int32_t index)
 {
     const struct image_partition *p = &topic->partitions[index];
     uint32_t reserve = partition_in_reserve(r->img, topic, index);
@@ -34,10 +35,9 @@ static int reserve_count(const struct restart *r, const struct image_topic *topi
         const struct reach_backlog *b =
             reserve >> i & 1 ? reach_find_backlog(r->reach, topic->id, index, p->replicas[i])
                              : NULL;
-        if (b != NULL && b->behind_ms <= BEHIND_MS_MAX)
-            ready++;
-        else if (b != NULL)
-            *lacked_bytes += b->bytes;
+        ready += b != NULL;
+        if (b != NULL && b->behind_ms > BEHIND_MS_MAX)
+            r->lacked_bytes += b->bytes;
     }
     return ready;
 }
@@ -51,14 +51,12 @@ static void partition_check(struct restart *r, const struct image_topic *topic, 
     int others = 0, spare = p->replicas_count - 1;
     FOR_EACH (id, p->isr, p->isr_count)
         others += *id != r->node_id && demotion_of(r->img, topic->id, index, *id) != DEMOTION_STUCK;
-    int64_t lacked_bytes = 0;
-    if (others + reserve_count(r, topic, index, &lacked_bytes) < MIN(min_isr, spare)) {
-        r->lacked_bytes += lacked_bytes;
+    int needed = MIN(min_isr, spare);
+    if (others < needed && others + reserve_count(r, topic, index) < needed) {
         if (r->in_the_way++ < SHOWN_MAX)
-            buffer_printf(r->out,
-                          "wait      " SLICE_FMT "-%d: %d other replica%s in sync, %d needed\n",
-                          SLICE_ARG(topic->name), index, others, others == 1 ? " is" : "s are",
-                          MIN(min_isr, spare));
+            buffer_printf(
+                r->out, "wait      " SLICE_FMT "-%d: %d other replica%s in sync, %d needed\n",
+                SLICE_ARG(topic->name), index, others, others == 1 ? " is" : "s are", needed);
     } else if (spare < min_isr && r->pausing++ < SHOWN_MAX) {
         buffer_printf(r->out, "pauses    " SLICE_FMT "-%d: %s\n", SLICE_ARG(topic->name), index,
                       spare == 0 ? "it has no other replica"
@@ -89,9 +87,11 @@ static void topics_check(struct restart *r)
             partition_check(r, *topic, i, min_isr);
     }
     more_say(r, r->in_the_way, "need this broker");
-    if (r->lacked_bytes > 0)
+    if (r->lacked_bytes > LACKED_BYTES_MAX) {
+        r->in_the_way++;
         buffer_printf(r->out, "wait      slow replicas have to copy about %lld bytes first\n",
                       (long long)roughly(r->lacked_bytes));
+    }
     more_say(r, r->pausing, "pause");
 }
 

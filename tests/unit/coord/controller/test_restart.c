@@ -154,7 +154,12 @@ TEST(a_slow_replica_counts_once_it_has_caught_up)
     struct reach_backlog far = {kit_image(&k)->topics[0]->id, 0, 3, 81234567, 20000};
     vec_push(&reach.backlogs, far);
     assert_false(may_stop(&k, 3, 2, "slow replicas have to copy about 81000000 bytes first\n"));
-    reach.backlogs.items[0].behind_ms = 900;
+    /* It has just left the ISR, or the partition was idle, and a record is on its way. */
+    reach.backlogs.items[0].bytes = 75;
+    reach.backlogs.items[0].behind_ms = INT64_MAX;
+    assert_true(may_stop(&k, 3, 2, "may stop"));
+    reach.backlogs.items[0] = far;
+    reach.backlogs.items[0].behind_ms = 900; /* it keeps up with a heavy load */
     assert_true(may_stop(&k, 3, 1, "may stop"));
     assert_true(may_stop(&k, 3, 2, "may stop"));
     assert_int_equal(kit_isr(&k, "t", IDS(1), 1), ERR_NONE);
