@@ -84,8 +84,8 @@ def main():
         if path.endswith((".c", ".h")):
             subprocess.run(["clang-format-14", "-i", path], check=True)
     subprocess.run([sys.executable, "tests/tidy/config_table.py", "--write"], check=True)
-    subprocess.run([sys.executable, "-B", "tests/tidy/needs_table.py", "--write"], check=True)
-    subprocess.run([sys.executable, "-B", "tests/tidy/state_table.py", "--write"], check=True)
+    for script in ("needs_table.py", "state_table.py", "reference_tables.py"):
+        subprocess.run([sys.executable, "-B", f"tests/tidy/{script}", "--write"], check=True)
     subprocess.run([sys.executable, "-B", "tests/tidy/cases_table.py"], check=False)
     return subprocess.run([sys.executable, "tests/tidy/tidy.py", "--only", "columns",
                            "c_format"]).returncode

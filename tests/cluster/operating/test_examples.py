@@ -52,6 +52,10 @@ def test_checking_a_configuration(shop):
     assert "node.id=1" in said
 
 
+def test_changing_the_settings_of_a_topic(shop):
+    assert "compact" in run_block(shop, "topic-settings.md", "Topic settings")
+
+
 def test_checking_the_clocks(shop):
     assert "the clocks agree" in run_block(shop, "clocks.md", "Clocks", swap={"-b kafka1:9092": ""})
 

@@ -1,11 +1,12 @@
 """The metrics on a broker's HTTP port. Silent clients must not block the port."""
 import gzip
+import re
 import socket
 import time
 import urllib.request
 
 from metrics import scrape, url, value
-from millrace_cluster import until
+from millrace_cluster import ROOT, until
 from raw import api, groups
 
 
@@ -152,6 +153,16 @@ def test_one_broker_tells_all_partitions_and_groups_of_the_cluster(shared):
                       partition=str(p)) for p in range(3)]
         assert ages[1] == 0
         assert 100 <= ages[0] < 400 and 100 <= ages[2] < 400
+
+
+def test_the_manual_lists_each_metric_that_a_node_serves(shared):
+    """The page is generated from the source text, so this shows that the generator misses none."""
+    listed = re.findall(r"^\| `(\w+)` \| (\w+) \|", (ROOT / "docs/metrics.md").read_text(), re.M)
+    produce(shared, shared.create_topic("listed"), 1, 1)
+    for path in "/metrics", "/metrics/cluster":
+        with urllib.request.urlopen(url(shared, shared.ids()[0], path), timeout=10) as answer:
+            served = re.findall(r"^# TYPE (\w+) (\w+)$", answer.read().decode(), re.M)
+        assert served and set(served) - set(listed) == set()
 
 
 def test_series_of_partitions_can_be_left_out(make_cluster):
