@@ -40,6 +40,15 @@ install(DIRECTORY docs deploy DESTINATION ${CMAKE_INSTALL_DOCDIR} FILES_MATCHING
   REGEX "\\.(md|svg|webp|properties|json|ya?ml)$"
   REGEX "/deploy/(debian|helm|image|__pycache__)$" EXCLUDE)
 install(DIRECTORY deploy/helm DESTINATION ${CMAKE_INSTALL_DOCDIR}/deploy)
+# Released versions installed these pages. Each path now has one line that leads to the new place.
+set(MOVED ${CMAKE_BINARY_DIR}/moved-pages)
+function(moved_to page)
+  foreach(former ${ARGN})
+    file(WRITE ${MOVED}/${former} "This page is now part of [${page}](${page}).\n")
+  endforeach()
+endfunction()
+moved_to(authentication.md kerberos.md logins.md providers.md)
+install(DIRECTORY ${MOVED}/ DESTINATION ${CMAKE_INSTALL_DOCDIR}/docs)
 # Released versions installed these below deploy/, so those paths lead to them.
 set(LINKS ${CMAKE_BINARY_DIR}/doc-links)
 file(MAKE_DIRECTORY ${LINKS})

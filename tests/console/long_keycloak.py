@@ -1,4 +1,4 @@
-"""docs/providers.md with a real Keycloak. The settings and commands are read from that page."""
+"""docs/authentication.md with a real Keycloak. Settings and commands are read from that page."""
 import re
 import types
 
@@ -12,7 +12,7 @@ from keycloak import keycloak
 from millrace_cluster import ROOT
 from playwright.sync_api import expect
 
-PAGE = "providers.md"
+PAGE = "authentication.md"
 AUDIENCE_MAPPER = {
     "name": "audience", "protocol": "openid-connect", "protocolMapper": "oidc-audience-mapper",
     "config": {"included.custom.audience": "millrace", "access.token.claim": "true"}}

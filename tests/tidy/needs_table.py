@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The table of permissions in docs/acls.md must match broker/handlers/needs.def.
+"""The table in docs/permissions.md must match broker/handlers/needs.def.
 
     needs_table.py            compare; status 1 when they do not agree
     needs_table.py --write    regenerate the table
@@ -13,7 +13,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 NEEDS = os.path.join(ROOT, "broker", "handlers", "needs.def")
 APIS = os.path.join(ROOT, "broker", "handlers", "handlers.def")
 SCHEMAS = os.path.join(ROOT, "proto", "schema")
-PAGE = os.path.join(ROOT, "docs", "acls.md")
+PAGE = os.path.join(ROOT, "docs", "permissions.md")
 HEAD = "| request | what the client needs |\n|---|---|\n"
 NEED = re.compile(r'(WHOLE|EACH|OR|NOTHING|NODES)\b(?:\(([^()"]*)(?:"([^"]*)")?\))?')
 
@@ -76,7 +76,7 @@ def main():
         with open(PAGE, "w", encoding="utf-8") as f:
             f.write(text[:start] + table() + text[end:])
     elif text[start:end] != table():
-        print("docs/acls.md does not say what broker/handlers/needs.def says"
+        print("docs/permissions.md does not say what broker/handlers/needs.def says"
               "  (tests/tidy/needs_table.py --write)")
         return 1
     return 0

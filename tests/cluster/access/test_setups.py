@@ -69,7 +69,7 @@ def test_passwords(tmp_path):
     with set_up(tmp_path, "SASL_SSL", settings) as cluster:
         shell(cluster, prepare)
         check_that_alice_may_use_her_topic_only(cluster, client_file, commands)
-        assert "bob" in shell(cluster, texts("Users", "logins.md")[0])
+        assert "bob" in shell(cluster, texts("Users", "authentication.md")[0])
         assert "bob." in shell(cluster, texts("ACLs", "acls.md")[1])
 
 
