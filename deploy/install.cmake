@@ -48,6 +48,8 @@ function(moved_to page)
   endforeach()
 endfunction()
 moved_to(authentication.md kerberos.md logins.md providers.md)
+moved_to(migration.md moving-schemas.md)
+moved_to(monitoring.md events.md)
 install(DIRECTORY ${MOVED}/ DESTINATION ${CMAKE_INSTALL_DOCDIR}/docs)
 # Released versions installed these below deploy/, so those paths lead to them.
 set(LINKS ${CMAKE_BINARY_DIR}/doc-links)

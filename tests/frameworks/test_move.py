@@ -1,4 +1,4 @@
-"""docs/moving.md, as it is written: from an Apache Kafka under load to Millrace and back."""
+"""docs/migration.md, as it is written: from an Apache Kafka under load to Millrace and back."""
 import collections
 import concurrent.futures
 import contextlib
@@ -189,7 +189,7 @@ def test_a_move_under_load_and_back_with_a_node_killed_in_each_state(kafka, make
 
     def follow(heading):
         words = {"kafka1:9092": kafka.address, "/tmp/__": f"{tmp_path}/__"}
-        for command in manual.blocks("moving.md", heading)[0]:
+        for command in manual.blocks("migration.md", heading)[0]:
             print(manual.run(f"{command} -b {cluster.bootstrap()}", cluster, 1, words))
 
     @contextlib.contextmanager

@@ -307,14 +307,15 @@ def test_the_commands_of_the_manual(cluster, tmp_path, monkeypatch):
     asks = ("group reset", "topic empty", "move start", "transaction abort")
     producer = Producer({"bootstrap.servers": cluster.bootstrap(), "transactional.id": "payments-1",
                          "log_level": 0})
-    for heading in ("First steps", "Records", "Topics and groups", "Quotas", "Moving partitions",
-                    "Transactions", "Operating a cluster"):
+    elsewhere = {"Quotas": "acls.md", "Moving a whole topic": "operations.md"}
+    for heading in ("First steps", "Records", "Topics and groups", *elsewhere, "Transactions",
+                    "Operating a cluster"):
         if heading == "Transactions":
             producer.init_transactions(60)
             producer.begin_transaction()
             producer.produce("orders", b"never")
             assert producer.flush(60) == 0
-        commands, = manual.blocks("cli.md", heading)
+        commands, = manual.blocks(elsewhere.get(heading, "cli.md"), heading)
         for line in commands:
             if "restart-check" in line:  # a topic with two replicas needs both of them
                 run("topic", "set", "orders", "min.insync.replicas=1")

@@ -34,21 +34,18 @@ def _shop(shared_nodes):
 
 
 def test_reasons_and_events(shop):
-    said = run_block(shop, "events.md", "Events, reasons and the audit log", swap={"--follow": ""})
-    assert "all replicas are in sync" in said
+    assert "all replicas are in sync" in run_block(shop, "monitoring.md", "Asking why")
+    assert "orders" in run_block(shop, "monitoring.md", "Events", swap={"--follow": ""})
 
 
 def test_log_levels_and_the_table_of_events(shop):
-    assert "fetchers" in run_block(shop, "events.md", "Log levels")
-    assert "principal" in run_block(shop, "events.md", "Where events are kept")
-
-
-def test_querying_the_metadata(shop):
-    assert "node_id" in run_block(shop, "monitoring.md", "Useful metrics")
+    assert "fetchers" in run_block(shop, "monitoring.md", "Log levels")
+    said = run_block(shop, "monitoring.md", "Where events are kept")
+    assert "principal" in said and "node_id" in said
 
 
 def test_checking_a_configuration(shop):
-    said = run_block(shop, "config.md", "Configuration", swap={"millrace server": "#"})
+    said = run_block(shop, "config.md", "Node settings", swap={"millrace server": "#"})
     assert "node.id=1" in said
 
 
