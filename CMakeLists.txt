@@ -150,8 +150,8 @@ if(CMAKE_C_COMPILER_ID STREQUAL GNU AND NOT CMAKE_C_COMPILER_LAUNCHER)
   target_precompile_headers(mr_replication PRIVATE replication/log/log.h)
   target_precompile_headers(mr_coord PRIVATE coord/image/image.h proto/base/arena.h)
   target_precompile_headers(mr_broker PRIVATE broker/core/config/config.h broker/core/net/net.h
-    broker/core/net/tls_client.h broker/subsystem.h coord/quorum/quorum.h replication/replicas.h
-    <proto/messages.h>)
+    broker/core/net/tls_client.h broker/subsystem.h coord/quorum/quorum.h
+    replication/replicas/replicas.h <proto/messages.h>)
   target_precompile_headers(mr_cli PRIVATE cli/client/cluster.h cli/output/say.h)
 endif()
 

@@ -18,7 +18,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/text/address.h"
-#include "replication/reserve.h"
+#include "replication/replicas/reserve.h"
 
 #define ROLE_WAIT_MS 500
 #define LOG_DIRS_MAX 32

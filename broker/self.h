@@ -10,7 +10,7 @@
 #include "proto/base/slice.h"
 #include "proto/base/thread.h"
 #include "proto/base/troubles.h"
-#include "replication/node_clock.h"
+#include "replication/replicas/node_clock.h"
 
 /* How far the cluster was when this node last looked (broker/core/cluster/gathering.h). It stays
  * CLUSTER_STARTED once the node has started. */
@@ -60,7 +60,7 @@ bool self_lease_may_return(const struct self *s, int64_t session_ms);
 
 enum read_right self_reading(const struct self *s);
 
-/* --- The time. See replication/node_clock.h. Any thread. --- */
+/* --- The time. See replication/replicas/node_clock.h. Any thread. --- */
 
 void self_hear_time(struct self *s, struct clock_vote vote);
 /* The wall clock, or the majority's time if the wall clock is far from that. */

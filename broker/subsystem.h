@@ -6,7 +6,7 @@
 #include "broker/self.h"
 #include "coord/metadata/command.h"
 #include "coord/quorum/quorum.h"
-#include "replication/replicas.h"
+#include "replication/replicas/replicas.h"
 
 struct events_rows;
 struct exposition;

@@ -215,7 +215,7 @@ int word_number(const char *word, int32_t max, const char *what, int32_t *out)
     return STATUS_DONE;
 }
 
-int confirm(const struct args *a, const char *fmt, ...)
+int args_confirm(const struct args *a, const char *fmt, ...)
 {
     char question[512];
     va_list args;

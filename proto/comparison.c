@@ -28,7 +28,7 @@ void comparison_deinit(struct comparison *c)
     vec_deinit(&c->replicas);
 }
 
-const char *verdict_name(enum verdict v)
+const char *verdict_name(enum comparison_verdict v)
 {
     static const char *const NAMES[] = {
         [VERDICT_EQUAL] = "equal", [VERDICT_DIFFERS] = "differs", [VERDICT_DAMAGED] = "damaged",
@@ -48,7 +48,7 @@ void comparison_answer(struct comparison *c, struct compared *r,
     c->read_bytes += answer->read_bytes;
 }
 
-void comparison_drop(struct comparison *c, struct compared *r, enum verdict why)
+void comparison_drop(struct comparison *c, struct compared *r, enum comparison_verdict why)
 {
     r->surveyed = false;
     if (c->question.step != COMPARISON_RELEASE)
@@ -137,7 +137,7 @@ static bool ask_next_range(struct comparison *c)
 /* What a replica needs before the present question is answered; a later one wins. */
 enum need { NEED_NOTHING, NEED_TIME, NEED_PAUSE, NEED_RANGE, NEED_SURVEY, NEED_RELEASE };
 
-static enum need give_up(struct compared *r, enum verdict verdict, int64_t offset)
+static enum need give_up(struct compared *r, enum comparison_verdict verdict, int64_t offset)
 {
     r->verdict = verdict;
     r->offset = offset;

@@ -32,7 +32,7 @@ enum comparison_step {
     COMPARISON_RELEASE /* undoes a survey with `newest` */
 };
 
-enum verdict {
+enum comparison_verdict {
     VERDICT_EQUAL,
     VERDICT_DIFFERS,
     VERDICT_DAMAGED,
@@ -49,7 +49,7 @@ struct compared {
     int32_t node_id;
     bool in_sync; /* it is worth waiting for */
     bool asked;
-    enum verdict verdict;
+    enum comparison_verdict verdict;
     /* The first offset that differs or is damaged; where a replica that is behind ends. */
     int64_t offset;
     int32_t other;        /* the broker from which it differs */
@@ -89,14 +89,14 @@ bool comparison_next(struct comparison *c, int64_t now_ms);
 void comparison_answer(struct comparison *c, struct compared *r,
                        const struct checksum_replica_response *answer);
 /* Call it for a replica that could not be asked. */
-void comparison_drop(struct comparison *c, struct compared *r, enum verdict why);
+void comparison_drop(struct comparison *c, struct compared *r, enum comparison_verdict why);
 /* Ends it early, without verdicts. comparison_next() may still have a release to send. */
 void comparison_cancel(struct comparison *c);
 
-static inline bool verdict_is_difference(enum verdict v)
+static inline bool verdict_is_difference(enum comparison_verdict v)
 {
     return v == VERDICT_DIFFERS || v == VERDICT_DAMAGED;
 }
 
 /* One word, for programs. */
-const char *verdict_name(enum verdict v);
+const char *verdict_name(enum comparison_verdict v);

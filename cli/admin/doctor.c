@@ -27,7 +27,7 @@ void doctor_cause_json(struct buffer *b, const struct cause_row *row)
         json_key_text(b, "peer", SLICE_NULL);
 }
 
-static void tell(struct doctor *d, enum finding finding, const struct cause_row *row,
+static void tell(struct doctor *d, enum doctor_finding finding, const struct cause_row *row,
                  const char *hint)
 {
     static const char *const WORDS[] = {"ok", "note", "BAD"}, *const NAMES[] = {"ok", "note",
@@ -55,7 +55,7 @@ static void tell(struct doctor *d, enum finding finding, const struct cause_row 
     fflush(stdout); /* the next check may take long */
 }
 
-void doctor_tell(struct doctor *d, enum finding finding, const char *check, const char *hint,
+void doctor_tell(struct doctor *d, enum doctor_finding finding, const char *check, const char *hint,
                  const char *fmt, ...)
 {
     char text[2048];
@@ -125,7 +125,7 @@ void doctor_names_add(struct doctor_names *n, struct slice name)
         buffer_printf(&n->text, "%s" SLICE_FMT, n->count > 1 ? ", " : "", SLICE_ARG(name));
 }
 
-void doctor_names_tell(struct doctor *d, enum finding finding, const char *check,
+void doctor_names_tell(struct doctor *d, enum doctor_finding finding, const char *check,
                        struct doctor_names *n, const char *what)
 {
     if (n->count > NAMES_MAX)

@@ -4,7 +4,7 @@
 #include "cli/client/cluster.h"
 #include "proto/verdict.h"
 
-enum finding { FINDING_GOOD, FINDING_NOTE, FINDING_BAD };
+enum doctor_finding { FINDING_GOOD, FINDING_NOTE, FINDING_BAD };
 
 struct doctor {
     struct cluster *cluster;
@@ -15,7 +15,7 @@ struct doctor {
 };
 
 /* Prints one finding. `check` is a stable word for programs. `hint` says what to do, or is NULL. */
-void doctor_tell(struct doctor *d, enum finding finding, const char *check, const char *hint,
+void doctor_tell(struct doctor *d, enum doctor_finding finding, const char *check, const char *hint,
                  const char *fmt, ...) PRINTF(5, 6);
 
 /* The verdict of the broker that gave these answers. If it is Apache Kafka, or an early Millrace,
@@ -66,5 +66,5 @@ struct doctor_names {
 
 void doctor_names_add(struct doctor_names *n, struct slice name);
 /* Prints "WHAT: a, b, c and 2 more" if there are any, and frees them. */
-void doctor_names_tell(struct doctor *d, enum finding finding, const char *check,
+void doctor_names_tell(struct doctor *d, enum doctor_finding finding, const char *check,
                        struct doctor_names *n, const char *what);

@@ -98,7 +98,7 @@ static void racks_check(struct doctor *d, const struct metadata_response *m)
 int doctor_topics(struct doctor *d, const struct metadata_response *m)
 {
     static const struct {
-        enum finding finding;
+        enum doctor_finding finding;
         const char *check, *what;
     } TEXTS[KINDS] = {
         {FINDING_BAD, "leader", "partitions without a leader can be neither read nor written"},

@@ -28,8 +28,8 @@ struct group_part *group_part(struct group *g, struct slice topic, int32_t parti
 
 /* Reads the partitions of a member of a classic group. Groups of other protocol types have another
  * format, which is skipped. */
-static void assignment_read(struct cluster *c, struct group *g, const struct group_member *member,
-                            struct slice bytes)
+static void assignment_read(struct cluster *c, struct group *g,
+                            const struct group_shown_member *member, struct slice bytes)
 {
     struct wire_reader r;
     wire_reader_init(&r, bytes, &c->arena);
@@ -67,8 +67,8 @@ static int read_classic(struct cluster *c, struct channel *channel, struct group
     g->members = arena_need(&c->arena, sizeof(*g->members) * ((size_t)one->members_count + 1));
     for (int32_t i = 0; i < one->members_count; i++) {
         const struct describe_groups_member *m = &one->members[i];
-        g->members[i] =
-            (struct group_member){m->member_id, m->client_id, m->client_host, m->group_instance_id};
+        g->members[i] = (struct group_shown_member){m->member_id, m->client_id, m->client_host,
+                                                    m->group_instance_id};
         if (slice_equals_text(one->protocol_type, "consumer"))
             assignment_read(c, g, &g->members[i], m->member_assignment);
     }
@@ -87,7 +87,7 @@ static void take_consumer(struct cluster *c, const struct consumer_group_describ
     for (int32_t i = 0; i < one->members_count; i++) {
         const struct consumer_group_describe_member *m = &one->members[i];
         g->members[i] =
-            (struct group_member){m->member_id, m->client_id, m->client_host, m->instance_id};
+            (struct group_shown_member){m->member_id, m->client_id, m->client_host, m->instance_id};
         FOR_EACH (topic, m->assignment.topic_partitions, m->assignment.topic_partitions_count)
             FOR_EACH (partition, topic->partitions, topic->partitions_count)
                 group_part(g, topic->topic_name, *partition)->member = &g->members[i];

@@ -3,7 +3,7 @@
 
 #include "cli/client/offsets.h"
 
-struct group_member {
+struct group_shown_member {
     struct slice id, client, host, instance;
 };
 
@@ -15,14 +15,14 @@ struct group_part {
     int32_t leader_epoch; /* of the commit */
     int64_t end;          /* -1: not known */
     int64_t first;        /* the first offset, after group_add_others(); -1: not known */
-    const struct group_member *member; /* NULL: it is not assigned */
+    const struct group_shown_member *member; /* NULL: it is not assigned */
 };
 
 struct group {
     struct slice id, state, type, assignor; /* type: "classic", "consumer" or "streams" */
     int32_t coordinator;
     int16_t error_code; /* of the last answer */
-    struct group_member *members;
+    struct group_shown_member *members;
     int32_t members_count;
     const struct consumer_group_describe_group *described; /* NULL: the group is classic */
     VEC(struct group_part) parts;                          /* sorted by topic and partition */

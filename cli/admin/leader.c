@@ -70,7 +70,7 @@ int run_leader_elect(struct cluster *c, const struct args *a)
     int status =
         a->words.count > 0 ? chosen_read(c, a->words.items, a->words.count, &chosen) : STATUS_DONE;
     if (status == STATUS_DONE && unclean)
-        status = confirm(a, "An unclean election can lose acknowledged records. Continue?");
+        status = args_confirm(a, "An unclean election can lose acknowledged records. Continue?");
     if (status != STATUS_DONE)
         return status;
     if (a->words.count > 0)

@@ -143,7 +143,7 @@ int run_move_wait(struct cluster *c, const struct args *a)
 /* --- starting and canceling --- */
 
 static struct alter_partition_reassignments_request question(struct cluster *c,
-                                                             const struct plan *plan)
+                                                             const struct move_plan *plan)
 {
     const struct chosen *chosen = &plan->chosen;
     struct alter_partition_reassignments_request in = {
@@ -166,7 +166,7 @@ static struct alter_partition_reassignments_request question(struct cluster *c,
 }
 
 /* `done` is a word such as "started". A move that ended just before its cancel is no error. */
-static int submit(struct cluster *c, const struct plan *plan, const char *done)
+static int submit(struct cluster *c, const struct move_plan *plan, const char *done)
 {
     struct alter_partition_reassignments_request in = question(c, plan);
     struct alter_partition_reassignments_response out;
@@ -217,7 +217,7 @@ static int folder_choose(struct cluster *c, const struct chosen_partition *it, i
     return status;
 }
 
-static int folders_choose(struct cluster *c, const struct plan *plan)
+static int folders_choose(struct cluster *c, const struct move_plan *plan)
 {
     int status = STATUS_DONE;
     for (size_t i = 0; i < plan->chosen.count; i++) {
@@ -229,7 +229,7 @@ static int folders_choose(struct cluster *c, const struct plan *plan)
     return status;
 }
 
-static void plan_print(struct cluster *c, const struct plan *plan)
+static void plan_print(struct cluster *c, const struct move_plan *plan)
 {
     struct table t = {.heads = "TOPIC|>PARTITION|FROM|TO"};
     struct buffer b = {0};
@@ -256,7 +256,7 @@ static void plan_print(struct cluster *c, const struct plan *plan)
 
 int run_move_start(struct cluster *c, const struct args *a)
 {
-    struct plan plan;
+    struct move_plan plan;
     int64_t rate = 0, timeout_ms = 0;
     int status = arg_number(a, "throttle", 1, INT64_MAX, &rate);
     if (status == STATUS_DONE) /* a wrong value must be refused before anything moves */
@@ -272,7 +272,7 @@ int run_move_start(struct cluster *c, const struct args *a)
     plan_print(c, &plan);
     if (arg(a, "dry-run") != NULL)
         return STATUS_DONE;
-    status = confirm(a, "Move %zu partition%s?", plan.chosen.count, plural(plan.chosen.count));
+    status = args_confirm(a, "Move %zu partition%s?", plan.chosen.count, plural(plan.chosen.count));
     if (status == STATUS_DONE && rate > 0)
         status = throttle_set(c, &plan, rate, false);
     if (status != STATUS_DONE)
@@ -290,7 +290,7 @@ int run_move_start(struct cluster *c, const struct args *a)
 int run_move_cancel(struct cluster *c, const struct args *a)
 {
     struct moves moves;
-    struct plan plan = {0};
+    struct move_plan plan = {0};
     int status = moves_of_words(c, a, &moves);
     if (status != STATUS_DONE)
         return status;
@@ -303,7 +303,7 @@ int run_move_cancel(struct cluster *c, const struct args *a)
     }
     if (moves.count == 0)
         return STATUS_DONE;
-    status = confirm(a, "Cancel %zu move%s?", moves.count, plural(moves.count));
+    status = args_confirm(a, "Cancel %zu move%s?", moves.count, plural(moves.count));
     if (status == STATUS_DONE)
         status = submit(c, &plan, "canceled");
     bool keeps = moves.others > 0 || arg(a, "keep-throttle") != NULL;

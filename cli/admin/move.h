@@ -5,7 +5,7 @@
 #include "cli/args.h"
 
 /* Where partitions are to go. All of it is in the cluster's arena. */
-struct plan {
+struct move_plan {
     struct chosen chosen;
     struct target {
         int32_t *replicas;      /* the first is the preferred leader */
@@ -15,13 +15,13 @@ struct plan {
 };
 
 /* move_plan.c: makes the plan from the words and --to, or from the file of --plan. */
-int plan_read(struct cluster *c, const struct args *a, struct plan *out) MUST_CHECK;
+int plan_read(struct cluster *c, const struct args *a, struct move_plan *out) MUST_CHECK;
 
 /* move_check.c: refuses a plan of which the cluster would refuse a part. */
-int plan_check(struct cluster *c, const struct plan *plan) MUST_CHECK;
+int plan_check(struct cluster *c, const struct move_plan *plan) MUST_CHECK;
 
 /* move_throttle.c: sets Kafka's throttle (KIP-73) for the plan's replicas and brokers. */
-int throttle_set(struct cluster *c, const struct plan *plan, int64_t bytes_per_s,
+int throttle_set(struct cluster *c, const struct move_plan *plan, int64_t bytes_per_s,
                  bool dry) MUST_CHECK;
 /* Removes the throttles of moves. A topic's throttle on all replicas, "*", stays. */
 int throttle_remove(struct cluster *c) MUST_CHECK;

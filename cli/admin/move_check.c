@@ -35,7 +35,7 @@ static const char *folder_problem(const struct describe_log_dirs_response *all, 
     return any ? "has only cordoned log folders" : "has no usable log folder of that name";
 }
 
-static int replicas_check(struct cluster *c, const struct plan *plan,
+static int replicas_check(struct cluster *c, const struct move_plan *plan,
                           const struct describe_cluster_response *all)
 {
     struct describe_log_dirs_response *folders =
@@ -65,7 +65,7 @@ static int replicas_check(struct cluster *c, const struct plan *plan,
     return status;
 }
 
-int plan_check(struct cluster *c, const struct plan *plan)
+int plan_check(struct cluster *c, const struct move_plan *plan)
 {
     struct describe_cluster_request in;
     struct describe_cluster_response all;

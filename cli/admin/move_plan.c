@@ -4,7 +4,7 @@
 #include "proto/text/names.h"
 #include "proto/text/text_file.h"
 
-static void targets_new(struct cluster *c, struct plan *plan)
+static void targets_new(struct cluster *c, struct move_plan *plan)
 {
     plan->targets = arena_need(&c->arena, sizeof(*plan->targets) * (plan->chosen.count + 1));
 }
@@ -30,7 +30,7 @@ static int refuse_moving(struct cluster *c, const struct chosen *chosen)
 }
 
 /* Each partition starts one broker later in the list, so the leaders are spread. */
-static int spread(struct cluster *c, const struct args *a, struct plan *plan)
+static int spread(struct cluster *c, const struct args *a, struct move_plan *plan)
 {
     int32_t *brokers, count;
     int64_t factor = 0;
@@ -123,7 +123,7 @@ static int entry_read(struct cluster *c, const struct json *map, struct entry *o
 }
 
 static int entries_take(struct cluster *c, const struct entry *entries, int32_t count,
-                        struct plan *plan)
+                        struct move_plan *plan)
 {
     char **words = arena_need(&c->arena, sizeof(*words) * (size_t)count);
     for (int32_t i = 0; i < count; i++)
@@ -145,7 +145,7 @@ static int entries_take(struct cluster *c, const struct entry *entries, int32_t 
     return STATUS_DONE;
 }
 
-static int from_file(struct cluster *c, const char *path, struct plan *plan)
+static int from_file(struct cluster *c, const char *path, struct move_plan *plan)
 {
     struct buffer text;
     const struct json *all = NULL;
@@ -170,7 +170,7 @@ static int from_file(struct cluster *c, const char *path, struct plan *plan)
     return status == STATUS_DONE ? entries_take(c, entries, count, plan) : status;
 }
 
-int plan_read(struct cluster *c, const struct args *a, struct plan *out)
+int plan_read(struct cluster *c, const struct args *a, struct move_plan *out)
 {
     const char *path = arg(a, "plan");
     bool to = arg(a, "to") != NULL, words = a->words.count > 0;

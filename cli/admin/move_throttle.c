@@ -42,7 +42,7 @@ static int rates_change(struct cluster *c, int8_t operation, struct slice rate, 
 }
 
 /* The present replicas are throttled as leaders, the new ones as followers. */
-static int topic_throttle(struct cluster *c, const struct plan *plan, size_t at, size_t count,
+static int topic_throttle(struct cluster *c, const struct move_plan *plan, size_t at, size_t count,
                           bool dry)
 {
     struct buffer leaders = {0}, followers = {0};
@@ -68,7 +68,7 @@ static int topic_throttle(struct cluster *c, const struct plan *plan, size_t at,
     return status;
 }
 
-int throttle_set(struct cluster *c, const struct plan *plan, int64_t bytes_per_s, bool dry)
+int throttle_set(struct cluster *c, const struct move_plan *plan, int64_t bytes_per_s, bool dry)
 {
     int status = STATUS_DONE;
     for (size_t at = 0, run; status == STATUS_DONE && at < plan->chosen.count; at += run) {

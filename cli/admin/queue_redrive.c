@@ -225,7 +225,7 @@ static int16_t on_ask(void *arg, const struct letter_source *source,
 static int16_t on_produce(void *arg, const struct redrive_letter *letters, size_t count)
 {
     struct redrive *r = arg;
-    struct producer p;
+    struct records_producer p;
     int status = producer_start(&p, r->c, letters->source.topic);
     for (const struct redrive_letter *l = letters; l < letters + count && status == STATUS_DONE;
          l++)

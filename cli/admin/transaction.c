@@ -309,7 +309,7 @@ int run_transaction_abort(struct cluster *c, const struct args *a)
         return say(committed ? STATUS_REFUSED : STATUS_DONE,
                    "%s has no open transaction: its state is " SLICE_FMT, id,
                    SLICE_ARG(s->transaction_state));
-    status = confirm(a, "Abort the transaction of %s, and fence its producer?", id);
+    status = args_confirm(a, "Abort the transaction of %s, and fence its producer?", id);
     if (status == STATUS_DONE)
         status = fence(c, coordinator->channel, s);
     /* The producer may have committed just before, so this does not say "aborted". */

@@ -229,7 +229,7 @@ static int marker_write(struct cluster *c, const struct open_transaction *open)
 static int hanging_abort(struct cluster *c, const struct args *a, const struct chosen *chosen,
                          struct open_list *hanging)
 {
-    int status = confirm(a, "Abort these transactions?");
+    int status = args_confirm(a, "Abort these transactions?");
     if (status == STATUS_DONE) /* the answer may have taken long */
         status = keep_hanging(c, chosen, hanging);
     for (size_t i = 0; i < hanging->list.count && status == STATUS_DONE; i++)

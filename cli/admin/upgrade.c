@@ -90,7 +90,8 @@ int run_cluster_upgrade(struct cluster *c, const struct args *a)
         operate_tell(c, true, "would raise %s from %d to %d\n", feature, l.now, (int)wanted);
         return STATUS_DONE;
     }
-    status = confirm(a, "Raise %s from %d to %d? After that you cannot go back to the old version.",
+    status =
+        args_confirm(a, "Raise %s from %d to %d? After that you cannot go back to the old version.",
                      feature, l.now, (int)wanted);
     if (status == STATUS_DONE)
         status = raise_to(c, feature, (int16_t)wanted, false);

@@ -90,7 +90,7 @@ int step_busy_percent(const struct step *s)
     return (int)(100 * s->busy_us / MAX(s->elapsed_us, 1));
 }
 
-enum verdict step_judge(const struct step *s)
+enum plan_verdict step_judge(const struct step *s)
 {
     int64_t measured = s->records - s->first;
     /* One answer may just miss the end. That matters where there are only a few. */

@@ -33,7 +33,7 @@ struct step {
     struct latencies latencies;
 };
 
-enum verdict { VERDICT_KEPT_UP, VERDICT_CLUSTER, VERDICT_QUOTA, VERDICT_COMMAND };
+enum plan_verdict { VERDICT_KEPT_UP, VERDICT_CLUSTER, VERDICT_QUOTA, VERDICT_COMMAND };
 
 /* Reads a list of MB/s, such as "0.5,10". Returns NULL, or what is wrong. */
 const char *plan_rates_read(struct plan *p, const char *list);
@@ -47,4 +47,4 @@ int64_t step_due_us(const struct step *s, int64_t record);
 int64_t step_reached(const struct step *s);
 int step_busy_percent(const struct step *s);
 /* Says who did not keep up, if anybody. */
-enum verdict step_judge(const struct step *s);
+enum plan_verdict step_judge(const struct step *s);

@@ -5,10 +5,10 @@
 
 /* How a run has ended. */
 struct outcome {
-    int64_t kept_rate;    /* the highest rate at which all kept up; 0: none */
-    int64_t last_rate;    /* of the last step that has ended */
-    enum verdict verdict; /* of that step */
-    bool failed;          /* an error or a signal ended the run */
+    int64_t kept_rate;         /* the highest rate at which all kept up; 0: none */
+    int64_t last_rate;         /* of the last step that has ended */
+    enum plan_verdict verdict; /* of that step */
+    bool failed;               /* an error or a signal ended the run */
     bool removed;
 };
 

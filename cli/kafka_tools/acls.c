@@ -28,11 +28,11 @@ static const struct kind {
 static const char *const PATTERNS[] = {"UNKNOWN", "ANY", "MATCH", "LITERAL", "PREFIXED"};
 
 /* What to do with one resource. `acl` has its type, pattern and name. */
-typedef int resource_act(struct call *t, struct acl acl, unsigned operations);
+typedef int resource_act(struct tool_call *t, struct acl acl, unsigned operations);
 
 /* --- the command line --- */
 
-static int operations_read(const struct call *t, unsigned *out)
+static int operations_read(const struct tool_call *t, unsigned *out)
 {
     const char *text;
     *out = call_has(t, "operation") ? 0 : BIT(ALL);
@@ -48,7 +48,7 @@ static int operations_read(const struct call *t, unsigned *out)
     return STATUS_DONE;
 }
 
-static const char *options_check(const struct call *t)
+static const char *options_check(const struct tool_call *t)
 {
     bool producer = call_has(t, "producer"), consumer = call_has(t, "consumer");
     if ((producer || consumer) && call_count(t, "operation deny-principal deny-host") > 0)
@@ -69,7 +69,7 @@ static const char *options_check(const struct call *t)
 }
 
 /* Calls `act` for each resource on the command line. With NULL it only checks them. */
-static int resources_each(struct call *t, resource_act *act)
+static int resources_each(struct tool_call *t, resource_act *act)
 {
     const char *text = call_value(t, "resource-pattern-type"), *error = options_check(t);
     bool producer = call_has(t, "producer"), consumer = call_has(t, "consumer");
@@ -108,7 +108,7 @@ static int resources_each(struct call *t, resource_act *act)
     return status;
 }
 
-static bool has_resource(const struct call *t)
+static bool has_resource(const struct tool_call *t)
 {
     const char *pattern = call_value(t, "resource-pattern-type");
     return call_count(t, "topic group transactional-id delegation-token user-principal") > 0 ||
@@ -125,7 +125,7 @@ static void entry_add(struct acls *e, struct acl acl)
 }
 
 /* Makes an ACL for each principal, host and operation. */
-static struct acls entries_make(const struct call *t, struct acl acl, unsigned operations)
+static struct acls entries_make(const struct tool_call *t, struct acl acl, unsigned operations)
 {
     struct acls e = {0};
     FOR_EACH (given, t->given.items, t->given.count) {
@@ -149,7 +149,7 @@ static struct acls entries_make(const struct call *t, struct acl acl, unsigned o
 
 /* --- asking and printing --- */
 
-static struct slice resource_text(struct call *t, const struct acl *acl)
+static struct slice resource_text(struct tool_call *t, const struct acl *acl)
 {
     return arena_printf(&t->arena,
                         "ResourcePattern(resourceType=%s, name=" SLICE_FMT ", patternType=%s)",
@@ -157,7 +157,7 @@ static struct slice resource_text(struct call *t, const struct acl *acl)
                         PATTERNS[acl->pattern <= ACL_PREFIXED ? acl->pattern : 0]);
 }
 
-static struct slice entry_text(struct call *t, const struct acl *acl)
+static struct slice entry_text(struct tool_call *t, const struct acl *acl)
 {
     return arena_printf(
         &t->arena, "(principal=" SLICE_FMT ", host=" SLICE_FMT ", operation=%s, permissionType=%s)",
@@ -166,7 +166,7 @@ static struct slice entry_text(struct call *t, const struct acl *acl)
 }
 
 /* Adds the ACLs that the filter's resource, pattern and name match. */
-static int resource_find(struct call *t, struct acl filter, struct acls *found)
+static int resource_find(struct tool_call *t, struct acl filter, struct acls *found)
 {
     filter.operation = ACL_ANY_OPERATION;
     filter.permission = ACL_ANY_PERMISSION;
@@ -175,7 +175,7 @@ static int resource_find(struct call *t, struct acl filter, struct acls *found)
 
 /* --- add --- */
 
-static int create(struct call *t, struct acls *e)
+static int create(struct tool_call *t, struct acls *e)
 {
     print_text("Adding ACLs for resource `" SLICE_FMT "`: \n ",
                SLICE_ARG(resource_text(t, e->list.items)));
@@ -185,7 +185,7 @@ static int create(struct call *t, struct acls *e)
     return acls_create(&t->cluster, e);
 }
 
-static int resource_add(struct call *t, struct acl resource, unsigned operations)
+static int resource_add(struct tool_call *t, struct acl resource, unsigned operations)
 {
     struct acls wanted = entries_make(t, resource, operations), old = {0};
     int status = resource_find(t, resource, &old);
@@ -203,14 +203,14 @@ static int resource_add(struct call *t, struct acl resource, unsigned operations
     return status;
 }
 
-static int change(struct call *t, resource_act *act)
+static int change(struct tool_call *t, resource_act *act)
 {
     if (!has_resource(t))
         return say(STATUS_USAGE, "name a resource, such as --topic, --group or --cluster");
     return resources_each(t, NULL) || call_connect(t) ? STATUS_REFUSED : resources_each(t, act);
 }
 
-static int add(struct call *t)
+static int add(struct tool_call *t)
 {
     if (call_count(t, "allow-principal deny-principal") == 0)
         return say(STATUS_USAGE, "--allow-principal or --deny-principal is needed");
@@ -219,7 +219,7 @@ static int add(struct call *t)
 
 /* --- remove --- */
 
-static int resource_remove(struct call *t, struct acl resource, unsigned operations)
+static int resource_remove(struct tool_call *t, struct acl resource, unsigned operations)
 {
     struct acls e = entries_make(t, resource, operations);
     bool all = e.list.count == 0;
@@ -237,7 +237,7 @@ static int resource_remove(struct call *t, struct acl resource, unsigned operati
     return status;
 }
 
-static int remove_acls(struct call *t)
+static int remove_acls(struct tool_call *t)
 {
     /* Kafka would ignore these options, and remove all ACLs of the resource. */
     if (call_count(t, "allow-principal deny-principal") == 0 &&
@@ -250,14 +250,14 @@ static int remove_acls(struct call *t)
 
 static struct acls listed; /* what the resources of --list have matched so far */
 
-static int resource_list(struct call *t, struct acl resource, unsigned operations)
+static int resource_list(struct tool_call *t, struct acl resource, unsigned operations)
 {
     (void)operations;
     return resource_find(t, resource, &listed);
 }
 
 /* `principal` is null for all. */
-static void listed_print(struct call *t, struct slice principal)
+static void listed_print(struct tool_call *t, struct slice principal)
 {
     const struct acl *last = NULL;
     FOR_EACH (acl, listed.list.items, listed.list.count) {
@@ -273,7 +273,7 @@ static void listed_print(struct call *t, struct slice principal)
     print_text("%s", last != NULL ? "\n" : "");
 }
 
-static int list(struct call *t)
+static int list(struct tool_call *t)
 {
     const struct acl any = {.resource = ACL_ANY_RESOURCE, .pattern = ACL_ANY_PATTERN};
     const char *principal;

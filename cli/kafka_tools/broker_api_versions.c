@@ -18,7 +18,7 @@ static void versions_print(const struct channel *channel)
     print_text("\n)\n");
 }
 
-int api_versions_run(struct call *t)
+int api_versions_run(struct tool_call *t)
 {
     struct describe_cluster_response cluster;
     if (call_connect(t) || call_brokers(t, false, &cluster))

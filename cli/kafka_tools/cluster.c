@@ -2,7 +2,7 @@
 #include "cli/kafka_tools/print.h"
 #include "cli/kafka_tools/tool.h"
 
-static int cluster_id(struct call *t)
+static int cluster_id(struct tool_call *t)
 {
     struct describe_cluster_response cluster;
     if (call_connect(t) || call_brokers(t, false, &cluster))
@@ -11,7 +11,7 @@ static int cluster_id(struct call *t)
     return STATUS_DONE;
 }
 
-static int list_endpoints(struct call *t)
+static int list_endpoints(struct tool_call *t)
 {
     struct describe_cluster_response cluster;
     struct columns table = {0};
@@ -35,7 +35,7 @@ static int list_endpoints(struct call *t)
     return STATUS_DONE;
 }
 
-static int unregister(struct call *t)
+static int unregister(struct tool_call *t)
 {
     struct unregister_broker_response out;
     int64_t id = 0;
@@ -48,7 +48,7 @@ static int unregister(struct call *t)
     return STATUS_DONE;
 }
 
-static int unregister_controller(struct call *t)
+static int unregister_controller(struct tool_call *t)
 {
     (void)t;
     return say(STATUS_USAGE, "unregister-controller is not served. Use: millrace cluster voters");

@@ -41,7 +41,7 @@ static bool entity_add(struct entities *e, const struct entity_type *type, const
     return true;
 }
 
-static const char *types_read(const struct call *t, struct entities *e)
+static const char *types_read(const struct tool_call *t, struct entities *e)
 {
     static const char SEVERAL[] = "only a user and a client can be named together";
     const char *plural;
@@ -71,7 +71,7 @@ static const char *types_read(const struct call *t, struct entities *e)
     return e->count == 0 ? "--entity-type is needed" : NULL;
 }
 
-static const char *entities_read(const struct call *t, struct entities *e, bool named)
+static const char *entities_read(const struct tool_call *t, struct entities *e, bool named)
 {
     const char *error = types_read(t, e);
     int names = 0;
@@ -131,7 +131,7 @@ static void config_print(const struct describe_configs_config *config)
     print_text("}\n");
 }
 
-static int resource_print(struct call *t, const struct entity_type *type, struct slice name)
+static int resource_print(struct tool_call *t, const struct entity_type *type, struct slice name)
 {
     struct describe_configs_result found;
     bool all = call_has(t, "all");
@@ -150,7 +150,7 @@ static int resource_print(struct call *t, const struct entity_type *type, struct
 }
 
 /* Finds the names of all entities of a type, as the keys of `out`. */
-static int names_find(struct call *t, enum resource resource, struct pairs *out)
+static int names_find(struct tool_call *t, enum resource resource, struct pairs *out)
 {
     struct metadata_response m = {0};
     struct describe_cluster_response cluster = {0};
@@ -176,7 +176,7 @@ static int names_find(struct call *t, enum resource resource, struct pairs *out)
     return STATUS_DONE;
 }
 
-static int describe(struct call *t)
+static int describe(struct tool_call *t)
 {
     struct entities e = {0};
     struct pairs names = {0};
@@ -211,7 +211,7 @@ static int describe(struct call *t)
 
 /* Takes a=1,b=[2,3] apart. Kafka drops brackets inside a value, also in a password. Here they are
  * refused. */
-static bool added_read(struct call *t, const char *text, struct pairs *out)
+static bool added_read(struct tool_call *t, const char *text, struct pairs *out)
 {
     while (*text != '\0') {
         struct slice key = slice_trim(slice_of(text, strcspn(text, "=,[]")));
@@ -233,7 +233,7 @@ static bool added_read(struct call *t, const char *text, struct pairs *out)
     return out->count > 0;
 }
 
-static int changes_read(struct call *t, struct changes *c)
+static int changes_read(struct tool_call *t, struct configs_changes *c)
 {
     const char *text;
     if (call_count(t, "add-config add-config-file delete-config") == 0)
@@ -254,7 +254,8 @@ static int changes_read(struct call *t, struct changes *c)
     return STATUS_DONE;
 }
 
-static int resource_alter(struct call *t, const struct entity *e, const struct changes *c)
+static int resource_alter(struct tool_call *t, const struct entity *e,
+                          const struct configs_changes *c)
 {
     struct incremental_alter_configs_resource one = {
         .resource_type = (int8_t)e->type->resource,
@@ -271,10 +272,10 @@ static int resource_alter(struct call *t, const struct entity *e, const struct c
     return config_alter(&t->cluster, &one, false);
 }
 
-static int alter(struct call *t)
+static int alter(struct tool_call *t)
 {
     struct entities e = {0};
-    struct changes changes = {0};
+    struct configs_changes changes = {0};
     const struct entity *one = e.items;
     const char *error = entities_read(t, &e, true);
     if (error != NULL)

@@ -43,10 +43,11 @@ struct entities {
     int count;
 };
 
-struct changes {
+struct configs_changes {
     struct pairs added, deleted;
 };
 
 /* Quotas, and the passwords of users. */
-int clients_describe(struct call *t, const struct entities *e) MUST_CHECK;
-int clients_alter(struct call *t, const struct entities *e, const struct changes *c) MUST_CHECK;
+int clients_describe(struct tool_call *t, const struct entities *e) MUST_CHECK;
+int clients_alter(struct tool_call *t, const struct entities *e,
+                  const struct configs_changes *c) MUST_CHECK;

@@ -23,7 +23,7 @@ static bool has_passwords(const struct entities *e)
 
 /* --- quotas --- */
 
-static int quotas_ask(struct call *t, const struct entities *e,
+static int quotas_ask(struct tool_call *t, const struct entities *e,
                       struct describe_client_quotas_response *out)
 {
     struct describe_client_quotas_component components[2];
@@ -67,7 +67,7 @@ static void quota_print(struct describe_client_quotas_entry *entry)
     buffer_deinit(&values);
 }
 
-static int deleted_check(struct call *t, const struct entities *e, const struct pairs *deleted)
+static int deleted_check(struct tool_call *t, const struct entities *e, const struct pairs *deleted)
 {
     struct describe_client_quotas_response now;
     if (deleted->count > 0 && quotas_ask(t, e, &now))
@@ -83,7 +83,8 @@ static int deleted_check(struct call *t, const struct entities *e, const struct 
     return STATUS_DONE;
 }
 
-static int quotas_alter(struct call *t, const struct entities *e, const struct changes *c)
+static int quotas_alter(struct tool_call *t, const struct entities *e,
+                        const struct configs_changes *c)
 {
     struct alter_client_quotas_entity entity[2];
     struct alter_client_quotas_entry entry = {
@@ -114,7 +115,7 @@ static int quotas_alter(struct call *t, const struct entities *e, const struct c
 
 /* --- passwords --- */
 
-static int passwords_describe(struct call *t, struct slice name)
+static int passwords_describe(struct tool_call *t, struct slice name)
 {
     struct describe_user_scram_credentials_user user = {.name = name};
     struct describe_user_scram_credentials_request in = {
@@ -143,7 +144,7 @@ static int passwords_describe(struct call *t, struct slice name)
 }
 
 /* Reads iterations=8192,password=…, of which the first part may be missing. */
-static int password_salt(struct call *t, const struct pair *given,
+static int password_salt(struct tool_call *t, const struct pair *given,
                          struct alter_user_scram_credentials_upsertion *out)
 {
     const char *text = (const char *)given->value.data;
@@ -171,7 +172,7 @@ static int password_salt(struct call *t, const struct pair *given,
 }
 
 /* There are two mechanisms, so there are at most two changes of each kind. */
-static int passwords_alter(struct call *t, struct slice name, const struct changes *c)
+static int passwords_alter(struct tool_call *t, struct slice name, const struct configs_changes *c)
 {
     struct alter_user_scram_credentials_upsertion added[2] = {{.name = name}, {.name = name}};
     struct alter_user_scram_credentials_deletion deleted[2] = {{.name = name}, {.name = name}};
@@ -193,7 +194,7 @@ static int passwords_alter(struct call *t, struct slice name, const struct chang
 
 /* --- both --- */
 
-int clients_describe(struct call *t, const struct entities *e)
+int clients_describe(struct tool_call *t, const struct entities *e)
 {
     struct describe_client_quotas_response quotas;
     if (quotas_ask(t, e, &quotas))
@@ -203,7 +204,7 @@ int clients_describe(struct call *t, const struct entities *e)
     return has_passwords(e) ? passwords_describe(t, e->items[0].name) : STATUS_DONE;
 }
 
-int clients_alter(struct call *t, const struct entities *e, const struct changes *c)
+int clients_alter(struct tool_call *t, const struct entities *e, const struct configs_changes *c)
 {
     int passwords = 0;
     FOR_EACH (it, c->added.items, c->added.count)

@@ -17,7 +17,7 @@
 #define LOOK_AGAIN_MS 250  /* while there is none */
 
 struct consumer {
-    struct call *call;
+    struct tool_call *call;
     struct formatter formatter;
     struct reader reader;
     struct member member;
@@ -37,7 +37,7 @@ struct consumer {
 /* --- the command line --- */
 
 /* --offset also takes the positions of `millrace consume`. Options come before properties. */
-static int start_read(struct call *t, struct consumer *c)
+static int start_read(struct tool_call *t, struct consumer *c)
 {
     struct settings *s = &t->cluster.settings;
     const char *offset = call_has(t, "from-beginning") ? "earliest" : call_value(t, "offset");
@@ -67,7 +67,7 @@ static int start_read(struct call *t, struct consumer *c)
                : say(STATUS_USAGE, "without a group, auto.offset.reset must be earliest or latest");
 }
 
-static int partitions_read(struct call *t, struct consumer *c)
+static int partitions_read(struct tool_call *t, struct consumer *c)
 {
     struct slice rest = slice_from_text(call_value(t, "partition")), entry;
     int64_t partition;
@@ -80,7 +80,7 @@ static int partitions_read(struct call *t, struct consumer *c)
     return STATUS_DONE;
 }
 
-static int options_read(struct call *t, struct consumer *c)
+static int options_read(struct tool_call *t, struct consumer *c)
 {
     struct settings *s = &t->cluster.settings;
     const char *group = call_value(t, "group");
@@ -279,7 +279,7 @@ static int loop(struct consumer *c)
     return status;
 }
 
-static int run(struct call *t)
+static int run(struct tool_call *t)
 {
     static struct consumer c;
     if (options_read(t, &c) || call_connect(t))

@@ -15,7 +15,7 @@
     "headers.key.separator null.marker"
 
 struct lines {
-    struct producer producer;
+    struct records_producer producer;
     bool keys, headers, lenient;
     struct slice key_end, headers_end, header_end, name_end, null; /* `null` may be null */
     int64_t number, added;
@@ -117,7 +117,7 @@ static int lines_read(struct lines *l)
     return status;
 }
 
-static int reader_prepare(struct call *t, struct lines *l)
+static int reader_prepare(struct tool_call *t, struct lines *l)
 {
     struct pairs p = {0};
     if (pairs_gather(t, &p, "reader-config", "reader-property", PROPERTIES))
@@ -148,7 +148,7 @@ static bool is_other_class(const char *class, const char *own)
     return class != NULL && (dot == NULL || strcmp(dot, own) != 0);
 }
 
-static int settings_take(struct call *t)
+static int settings_take(struct tool_call *t)
 {
     struct settings *s = &t->cluster.settings;
     const char *codec = call_value(t, "compression-codec"), *reader = call_value(t, "line-reader");
@@ -170,7 +170,7 @@ static int settings_take(struct call *t)
                : STATUS_DONE;
 }
 
-static int run(struct call *t)
+static int run(struct tool_call *t)
 {
     static struct lines l;
     if (call_one_of(t, "topic", 1) || reader_prepare(t, &l) || settings_take(t) ||

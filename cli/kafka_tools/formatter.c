@@ -35,7 +35,7 @@ static int deserializer_find(struct slice class, const struct deserializer **out
                SLICE_ARG(class));
 }
 
-int formatter_read(struct call *t, struct formatter *f)
+int formatter_read(struct tool_call *t, struct formatter *f)
 {
     const char *class = call_value(t, "formatter");
     const char *dot = class != NULL ? strrchr(class, '.') : NULL;

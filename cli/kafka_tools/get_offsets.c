@@ -16,7 +16,7 @@ struct rules {
     VEC(struct rule) list;
 };
 
-static int time_read(const struct call *t, int64_t *time)
+static int time_read(const struct tool_call *t, int64_t *time)
 {
     /* They stand for -1, -2 and so on. */
     static const char *const WORDS[] = {"latest", "earliest", "max-timestamp", "earliest-local",
@@ -48,7 +48,7 @@ static int rule_add(struct rules *r, struct slice topics, struct slice partition
     return STATUS_DONE;
 }
 
-static int rules_read(const struct call *t, struct rules *r)
+static int rules_read(const struct tool_call *t, struct rules *r)
 {
     const char *both = call_value(t, "topic-partitions"), *partitions = call_value(t, "partitions");
     struct slice rest = slice_from_text(both != NULL ? both : partitions != NULL ? partitions : "");
@@ -65,7 +65,7 @@ static int rules_read(const struct call *t, struct rules *r)
     return STATUS_DONE;
 }
 
-static int offsets_print(struct call *t, const struct rules *r, int64_t time)
+static int offsets_print(struct tool_call *t, const struct rules *r, int64_t time)
 {
     struct metadata_response m;
     struct place *places;
@@ -105,7 +105,7 @@ static int offsets_print(struct call *t, const struct rules *r, int64_t time)
     return STATUS_DONE;
 }
 
-static int run(struct call *t)
+static int run(struct tool_call *t)
 {
     struct rules rules = {0};
     int64_t time;

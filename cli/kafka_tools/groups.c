@@ -19,7 +19,7 @@ static bool is_of_consumers(const struct list_groups_group *g)
     return g->protocol_type.size == 0 || slice_equals_text(g->protocol_type, "consumer");
 }
 
-int groups_chosen(struct call *t, struct pairs *out)
+int groups_chosen(struct tool_call *t, struct pairs *out)
 {
     struct list_groups_response all = {0};
     const char *name;
@@ -35,7 +35,7 @@ int groups_chosen(struct call *t, struct pairs *out)
     return STATUS_DONE;
 }
 
-int groups_partitions(struct call *t, struct group *out)
+int groups_partitions(struct tool_call *t, struct group *out)
 {
     const char *text;
     for (size_t at = 0; (text = call_next(t, "topic", &at)) != NULL;)
@@ -46,7 +46,7 @@ int groups_partitions(struct call *t, struct group *out)
 
 /* --- list --- */
 
-static int filter_check(const struct call *t, const char *option, const char *known)
+static int filter_check(const struct tool_call *t, const char *option, const char *known)
 {
     const char *text = call_value(t, option);
     struct slice rest = text != NULL && *text != '\0' ? slice_from_text(text) : SLICE_NULL, word;
@@ -56,13 +56,13 @@ static int filter_check(const struct call *t, const char *option, const char *kn
     return STATUS_DONE;
 }
 
-static bool filter_has(const struct call *t, const char *option, struct slice value)
+static bool filter_has(const struct tool_call *t, const char *option, struct slice value)
 {
     const char *text = call_value(t, option);
     return text == NULL || *text == '\0' || names_find_word(text, value) >= 0;
 }
 
-static int list(struct call *t)
+static int list(struct tool_call *t)
 {
     struct list_groups_response all;
     struct columns table = {0};
@@ -98,7 +98,7 @@ static int list(struct call *t)
 
 /* --- delete --- */
 
-static int delete_groups(struct call *t)
+static int delete_groups(struct tool_call *t)
 {
     struct pairs groups = {0};
     struct buffer gone = {0};
@@ -138,7 +138,7 @@ static int delete_groups(struct call *t)
     return status;
 }
 
-static int offsets_delete(struct call *t, const struct group *chosen,
+static int offsets_delete(struct tool_call *t, const struct group *chosen,
                           struct offset_delete_response *out)
 {
     struct offset_delete_request in = {
@@ -194,7 +194,7 @@ static int deleted_print(struct slice id, const struct offset_delete_response *o
     return error == ERR_NONE ? STATUS_DONE : say_refused(error, SLICE_NULL, "some offsets stay");
 }
 
-static int delete_offsets(struct call *t)
+static int delete_offsets(struct tool_call *t)
 {
     struct pairs groups = {0};
     struct group chosen = {0};

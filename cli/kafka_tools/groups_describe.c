@@ -16,7 +16,7 @@ static void heads_add(struct columns *table, const char *heads, int width)
 
 static void offsets_add(struct columns *table, const struct group *g, bool verbose)
 {
-    static const struct group_member NOBODY;
+    static const struct group_shown_member NOBODY;
     heads_add(table, "GROUP TOPIC", WIDTH);
     heads_add(table, "PARTITION", 10);
     if (verbose)
@@ -24,7 +24,7 @@ static void offsets_add(struct columns *table, const struct group *g, bool verbo
     heads_add(table, "CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST", WIDTH);
     columns_head(table, "CLIENT-ID", 0);
     FOR_EACH (p, g->parts.items, g->parts.count) {
-        const struct group_member *member = p->member != NULL ? p->member : &NOBODY;
+        const struct group_shown_member *member = p->member != NULL ? p->member : &NOBODY;
         columns_add_text(table, g->id);
         columns_add_text(table, p->topic);
         columns_add_number(table, p->partition);
@@ -44,7 +44,7 @@ static void offsets_add(struct columns *table, const struct group *g, bool verbo
 
 /* Adds a cell such as a:0,1;b:0 with the partitions of one member. */
 static void assignment_add(struct columns *table, const struct group *g,
-                           const struct group_member *member)
+                           const struct group_shown_member *member)
 {
     struct buffer text = {0};
     struct slice topic = SLICE_NULL;
@@ -63,7 +63,7 @@ static void assignment_add(struct columns *table, const struct group *g,
 }
 
 static void epochs_add(struct columns *table, const struct group *g,
-                       const struct group_member *member)
+                       const struct group_shown_member *member)
 {
     const struct consumer_group_describe_member *more =
         g->described != NULL ? &g->described->members[member - g->members] : NULL;
@@ -126,7 +126,7 @@ static void state_add(struct columns *table, const struct group *g,
     columns_add_number(table, g->members_count);
 }
 
-static int group_print(struct call *t, const struct group *g)
+static int group_print(struct tool_call *t, const struct group *g)
 {
     struct columns table = {0};
     bool verbose = call_has(t, "verbose");
@@ -151,7 +151,7 @@ static int group_print(struct call *t, const struct group *g)
     return STATUS_DONE;
 }
 
-int consumer_groups_describe(struct call *t)
+int consumer_groups_describe(struct tool_call *t)
 {
     struct pairs groups = {0};
     int status = STATUS_DONE;

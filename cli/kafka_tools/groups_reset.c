@@ -15,7 +15,7 @@ struct plan {
 };
 
 struct reset {
-    struct call *call;
+    struct tool_call *call;
     struct position position; /* POSITION_NONE: each partition has an offset of its own */
     int64_t shift;
     struct buffer file;
@@ -57,7 +57,7 @@ static bool duration_read(const char *text, int64_t *ms)
 
 static int way_read(struct reset *r)
 {
-    struct call *t = r->call;
+    struct tool_call *t = r->call;
     const char *date = call_value(t, "to-datetime"), *duration = call_value(t, "by-duration");
     const char *offset = call_value(t, "to-offset");
     struct range range = {0};
@@ -158,7 +158,7 @@ static int partitions_check(struct cluster *c, const struct group *plan)
 /* Chooses the partitions, each with the offset that it asks for if that is its own. */
 static int partitions_choose(const struct reset *r, struct group *now, struct group *plan)
 {
-    struct call *t = r->call;
+    struct tool_call *t = r->call;
     if (call_has(t, "from-file") && plan->parts.count > 0)
         return partitions_check(&t->cluster, plan);
     if (call_has(t, "from-file"))
@@ -271,7 +271,7 @@ static int plans_run(struct reset *r)
     return status;
 }
 
-int consumer_groups_reset(struct call *t)
+int consumer_groups_reset(struct tool_call *t)
 {
     struct reset r = {.call = t};
     struct pairs groups = {0};

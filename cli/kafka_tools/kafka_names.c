@@ -44,7 +44,7 @@ bool kafka_names_know(const char *program)
     return strncmp((const char *)name_of(program).data, "kafka-", 6) == 0;
 }
 
-static int run(struct call *t, int count, char **words)
+static int run(struct tool_call *t, int count, char **words)
 {
     int status = call_parse(t, count, words);
     if (status == STATUS_DONE && call_has(t, "help")) {
@@ -62,7 +62,8 @@ static int run(struct call *t, int count, char **words)
 
 int kafka_names_run(int argc, char **argv)
 {
-    static struct call call; /* static, so that LeakSanitizer accepts what is kept until the end */
+    static struct tool_call
+        call; /* static, so that LeakSanitizer accepts what is kept until the end */
     struct slice name = name_of(argv[0]);
     FOR_EACH (tool, TOOLS, ARRAY_COUNT(TOOLS))
         if (slice_equals_text(name, (*tool)->name))

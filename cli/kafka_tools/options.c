@@ -48,7 +48,7 @@ static const struct tool_action *action_find(const struct tool *tool, struct sli
 
 /* --- parsing --- */
 
-static int unknown_refuse(const struct call *t, struct slice name)
+static int unknown_refuse(const struct tool_call *t, struct slice name)
 {
     bool other_address = has_word("zookeeper bootstrap-controller C authorizer-properties", name);
     return say(STATUS_USAGE, "%s: --" SLICE_FMT " is not an option here. %s", t->tool->name,
@@ -67,7 +67,7 @@ static bool is_value(const struct tool *tool, const struct tool_option *option, 
     return name.size == 0 || (option_find(tool, name) == NULL && action_find(tool, name) == NULL);
 }
 
-static int option_read(struct call *t, struct slice name, char **words, int count, int *i)
+static int option_read(struct tool_call *t, struct slice name, char **words, int count, int *i)
 {
     const struct tool_option *option = option_find(t->tool, name);
     const char *behind = (const char *)name.data + name.size;
@@ -91,7 +91,7 @@ static int option_read(struct call *t, struct slice name, char **words, int coun
     return STATUS_DONE;
 }
 
-static int word_read(struct call *t, char **words, int count, int *i)
+static int word_read(struct tool_call *t, char **words, int count, int *i)
 {
     const char *word = words[*i];
     size_t dashes = MIN(strspn(word, "-"), (size_t)2);
@@ -110,7 +110,7 @@ static int word_read(struct call *t, char **words, int count, int *i)
     return say(STATUS_DONE, "word %d belongs to no option, and has no effect", *i + 1);
 }
 
-int call_parse(struct call *t, int count, char **words)
+int call_parse(struct tool_call *t, int count, char **words)
 {
     t->action = action_find(t->tool, SLICE(""));
     for (int i = 0; i < count; i++)
@@ -165,7 +165,7 @@ bool call_is(const struct call_option *given, const char *name)
     return slice_equals_text(first_name(given->option), name);
 }
 
-const char *call_next(const struct call *t, const char *name, size_t *at)
+const char *call_next(const struct tool_call *t, const char *name, size_t *at)
 {
     while (*at < t->given.count)
         if (call_is(&t->given.items[(*at)++], name))
@@ -173,17 +173,17 @@ const char *call_next(const struct call *t, const char *name, size_t *at)
     return NULL;
 }
 
-const char *call_value(const struct call *t, const char *name)
+const char *call_value(const struct tool_call *t, const char *name)
 {
     return call_next(t, name, &(size_t){0});
 }
 
-bool call_has(const struct call *t, const char *name)
+bool call_has(const struct tool_call *t, const char *name)
 {
     return call_value(t, name) != NULL;
 }
 
-int call_count(const struct call *t, const char *names)
+int call_count(const struct tool_call *t, const char *names)
 {
     struct slice rest = slice_from_text(names), name;
     int count = 0;
@@ -196,7 +196,7 @@ int call_count(const struct call *t, const char *names)
     return count;
 }
 
-int call_one_of(const struct call *t, const char *names, int least)
+int call_one_of(const struct tool_call *t, const char *names, int least)
 {
     int count = call_count(t, names);
     if (count >= least && count <= 1)
@@ -206,7 +206,7 @@ int call_one_of(const struct call *t, const char *names, int least)
     return say(STATUS_USAGE, "give %s of these options: %s", count > 1 ? "only one" : "one", names);
 }
 
-int call_number(const struct call *t, const char *name, int64_t min, int64_t max, int64_t *out)
+int call_number(const struct tool_call *t, const char *name, int64_t min, int64_t max, int64_t *out)
 {
     const char *text = call_value(t, name);
     if (text == NULL || slice_to_number(slice_from_text(text), min, max, out))
@@ -217,7 +217,7 @@ int call_number(const struct call *t, const char *name, int64_t min, int64_t max
 
 /* --- properties --- */
 
-void pairs_put(struct call *t, struct pairs *p, struct slice key, struct slice value)
+void pairs_put(struct tool_call *t, struct pairs *p, struct slice key, struct slice value)
 {
     int32_t at = 0;
     while (at < p->count && !slice_equal(p->items[at].key, key))
@@ -253,7 +253,7 @@ bool pairs_is_true(const struct pairs *p, const char *key, bool absent)
     return is_word(pairs_get(p, key, absent ? "true" : "false"), "true");
 }
 
-int pairs_read(struct call *t, struct pairs *p, const char *path)
+int pairs_read(struct tool_call *t, struct pairs *p, const char *path)
 {
     struct properties file = {0};
     int status = say_unread(path, properties_read(&file, path));
@@ -263,7 +263,7 @@ int pairs_read(struct call *t, struct pairs *p, const char *path)
     return status;
 }
 
-int pairs_gather(struct call *t, struct pairs *p, const char *file_option, const char *option,
+int pairs_gather(struct tool_call *t, struct pairs *p, const char *file_option, const char *option,
                  const char *known)
 {
     const char *text = call_value(t, file_option);

@@ -5,7 +5,7 @@
 #define WAIT_MS  60000 /* Kafka's default.api.timeout.ms */
 #define AGAIN_MS 200
 
-int call_settings(struct call *t)
+int call_settings(struct tool_call *t)
 {
     struct settings *s = &t->cluster.settings;
     const char *text = getenv("MILLRACE_PROFILE");
@@ -32,13 +32,13 @@ int call_settings(struct call *t)
     return status;
 }
 
-int call_connect(struct call *t)
+int call_connect(struct tool_call *t)
 {
     t->cluster.awaits_start = true;
     return cluster_start(&t->cluster);
 }
 
-int call_ask(struct call *t, int16_t api_key, const void *in, void *out)
+int call_ask(struct tool_call *t, int16_t api_key, const void *in, void *out)
 {
     return cluster_ask(&t->cluster, NULL, api_key, INT16_MAX, in, out);
 }
@@ -51,7 +51,7 @@ static int broker_compare(const void *a, const void *b)
     return (one->broker_id > other->broker_id) - (one->broker_id < other->broker_id);
 }
 
-int call_brokers(struct call *t, bool fenced, struct describe_cluster_response *out)
+int call_brokers(struct tool_call *t, bool fenced, struct describe_cluster_response *out)
 {
     struct describe_cluster_request in;
     struct metadata_response m;
@@ -77,7 +77,7 @@ int pattern_read(struct slice text, struct regex **out)
                SLICE_ARG(text), reason);
 }
 
-int topics_mark(const struct call *t, struct slice list, const struct metadata_response *m,
+int topics_mark(const struct tool_call *t, struct slice list, const struct metadata_response *m,
                 bool *marked)
 {
     static const char OUTER[] = " \t\r\n\"'";
@@ -106,7 +106,8 @@ int topics_mark(const struct call *t, struct slice list, const struct metadata_r
     return status;
 }
 
-int call_topics(struct call *t, const char *pattern, bool internal, struct metadata_response *out)
+int call_topics(struct tool_call *t, const char *pattern, bool internal,
+                struct metadata_response *out)
 {
     int32_t kept = 0;
     int status = cluster_metadata(&t->cluster, NULL, -1, out);
@@ -125,7 +126,7 @@ int call_topics(struct call *t, const char *pattern, bool internal, struct metad
 /* --- groups --- */
 
 /* Adds the groups of one broker. out->error_code tells if it has not named them. */
-static int groups_add(struct call *t, int32_t broker_id, struct list_groups_response *out)
+static int groups_add(struct tool_call *t, int32_t broker_id, struct list_groups_response *out)
 {
     struct cluster *c = &t->cluster;
     struct cluster_node *node = cluster_node(c, broker_id);
@@ -150,7 +151,7 @@ static int groups_add(struct call *t, int32_t broker_id, struct list_groups_resp
     return STATUS_DONE;
 }
 
-int call_groups(struct call *t, struct list_groups_response *out)
+int call_groups(struct tool_call *t, struct list_groups_response *out)
 {
     int64_t deadline_ms = clock_monotonic_ms() + t->cluster.wait_ms;
     struct describe_cluster_response cluster;

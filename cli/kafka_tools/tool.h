@@ -7,7 +7,7 @@
 #include "cli/client/cluster.h"
 #include "proto/text/regex.h"
 
-struct call;
+struct tool_call;
 
 enum arity {
     SWITCH,
@@ -24,7 +24,7 @@ struct tool_option {
 
 struct tool_action {
     const char *name; /* "": the tool has no other action */
-    int (*run)(struct call *t);
+    int (*run)(struct tool_call *t);
 };
 
 struct tool {
@@ -39,10 +39,10 @@ extern const struct tool KAFKA_TOPICS, KAFKA_CONFIGS, KAFKA_ACLS, KAFKA_CONSUMER
     KAFKA_BROKER_API_VERSIONS;
 
 /* kafka-broker-api-versions, which is an action of kafka-cluster, too. */
-int api_versions_run(struct call *t);
+int api_versions_run(struct tool_call *t);
 
 /* One run of a tool. */
-struct call {
+struct tool_call {
     const struct tool *tool;
     const struct tool_action *action;
     VEC(struct call_option {
@@ -56,20 +56,20 @@ struct call {
 
 /* --- options.c --- */
 
-int call_parse(struct call *t, int count, char **words) MUST_CHECK;
+int call_parse(struct tool_call *t, int count, char **words) MUST_CHECK;
 void call_usage(const struct tool *tool);
 bool call_is(const struct call_option *given, const char *name);
 /* The option's value; NULL: it was not given. */
-const char *call_value(const struct call *t, const char *name);
-bool call_has(const struct call *t, const char *name);
+const char *call_value(const struct tool_call *t, const char *name);
+bool call_has(const struct tool_call *t, const char *name);
 /* Each value of an option in turn: *at begins with 0. Returns NULL at the end. */
-const char *call_next(const struct call *t, const char *name, size_t *at);
+const char *call_next(const struct tool_call *t, const char *name, size_t *at);
 /* How many of these options were given. The names have blanks between them. */
-int call_count(const struct call *t, const char *names);
+int call_count(const struct tool_call *t, const char *names);
 /* Refuses more than one of these options, or fewer than `least`. */
-int call_one_of(const struct call *t, const char *names, int least) MUST_CHECK;
+int call_one_of(const struct tool_call *t, const char *names, int least) MUST_CHECK;
 /* If the option was not given, *out stays. */
-int call_number(const struct call *t, const char *name, int64_t min, int64_t max,
+int call_number(const struct tool_call *t, const char *name, int64_t min, int64_t max,
                 int64_t *out) MUST_CHECK;
 
 /* Properties of a reader or a formatter, or settings. Their values are kept as they are. */
@@ -81,34 +81,35 @@ struct pairs {
 };
 
 /* A later value replaces an earlier one. */
-void pairs_put(struct call *t, struct pairs *p, struct slice key, struct slice value);
+void pairs_put(struct tool_call *t, struct pairs *p, struct slice key, struct slice value);
 struct slice pairs_get(const struct pairs *p, const char *key, const char *absent);
 /* Reads a properties file. */
-int pairs_read(struct call *t, struct pairs *p, const char *path) MUST_CHECK;
+int pairs_read(struct tool_call *t, struct pairs *p, const char *path) MUST_CHECK;
 /* Reads the file of one option and the key=value of another. Keys that are not `known` have no
  * effect, as in Kafka, and are named. Switches must be true or false. */
-int pairs_gather(struct call *t, struct pairs *p, const char *file_option, const char *option,
+int pairs_gather(struct tool_call *t, struct pairs *p, const char *file_option, const char *option,
                  const char *known) MUST_CHECK;
 bool pairs_is_true(const struct pairs *p, const char *key, bool absent);
 
 /* --- session.c --- */
 
 /* Reads the client's files and properties. */
-int call_settings(struct call *t) MUST_CHECK;
+int call_settings(struct tool_call *t) MUST_CHECK;
 /* Connects. Like Kafka's tools, it waits a minute for a broker that is not there yet. */
-int call_connect(struct call *t) MUST_CHECK;
+int call_connect(struct tool_call *t) MUST_CHECK;
 /* Asks the bootstrap broker in the newest version that both know. */
-int call_ask(struct call *t, int16_t api_key, const void *in, void *out) MUST_CHECK;
+int call_ask(struct tool_call *t, int16_t api_key, const void *in, void *out) MUST_CHECK;
 /* The brokers, sorted by id. Each of them is a node of t->cluster, unless it is fenced. */
-int call_brokers(struct call *t, bool fenced, struct describe_cluster_response *out) MUST_CHECK;
+int call_brokers(struct tool_call *t, bool fenced,
+                 struct describe_cluster_response *out) MUST_CHECK;
 /* The caller frees *out. */
 int pattern_read(struct slice text, struct regex **out) MUST_CHECK;
 /* Marks the topics of a list of expressions, and names each expression that matches none. As in
  * Kafka, a comma means "or", and blanks and outer quotes do not count. */
-int topics_mark(const struct call *t, struct slice list, const struct metadata_response *m,
+int topics_mark(const struct tool_call *t, struct slice list, const struct metadata_response *m,
                 bool *marked) MUST_CHECK;
 /* The topics, sorted by name. `pattern` is such a list; NULL: all. */
-int call_topics(struct call *t, const char *pattern, bool internal,
+int call_topics(struct tool_call *t, const char *pattern, bool internal,
                 struct metadata_response *out) MUST_CHECK;
 /* The groups of all brokers, sorted by name. */
-int call_groups(struct call *t, struct list_groups_response *out) MUST_CHECK;
+int call_groups(struct tool_call *t, struct list_groups_response *out) MUST_CHECK;

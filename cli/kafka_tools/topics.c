@@ -16,7 +16,7 @@ static int refused(int16_t error_code, struct slice message, struct slice topic)
                        error_code == ERR_TOPIC_ALREADY_EXISTS ? ": TopicExistsException" : "");
 }
 
-int topics_find(struct call *t, struct metadata_response *out)
+int topics_find(struct tool_call *t, struct metadata_response *out)
 {
     const char *name = call_value(t, "topic"), *id_text = call_value(t, "topic-id");
     struct uuid id = UUID_ZERO;
@@ -40,7 +40,7 @@ int topics_find(struct call *t, struct metadata_response *out)
     return say(STATUS_REFUSED, "topic %s does not exist", by_id ? id_text : name);
 }
 
-static int list(struct call *t)
+static int list(struct tool_call *t)
 {
     struct metadata_response m;
     int status = call_connect(t);
@@ -56,7 +56,7 @@ static int list(struct call *t)
 }
 
 /* Reads 1:2,2:3, which names the brokers of two partitions. */
-static int assignments_read(struct call *t, struct create_topics_topic *topic)
+static int assignments_read(struct tool_call *t, struct create_topics_topic *topic)
 {
     const char *text = call_value(t, "replica-assignment");
     struct slice rest = slice_from_text(text), brokers, broker;
@@ -77,7 +77,7 @@ static int assignments_read(struct call *t, struct create_topics_topic *topic)
     return STATUS_DONE;
 }
 
-static int configs_read(struct call *t, struct create_topics_topic *topic)
+static int configs_read(struct tool_call *t, struct create_topics_topic *topic)
 {
     struct pairs pairs = {0};
     const char *text;
@@ -95,7 +95,7 @@ static int configs_read(struct call *t, struct create_topics_topic *topic)
     return STATUS_DONE;
 }
 
-static int create(struct call *t)
+static int create(struct tool_call *t)
 {
     const char *name = call_value(t, "topic");
     struct create_topics_topic topic = {.name = slice_from_text(name)};
@@ -122,7 +122,7 @@ static int create(struct call *t)
     return refused(out.topics->error_code, out.topics->error_message, topic.name);
 }
 
-static int alter(struct call *t)
+static int alter(struct tool_call *t)
 {
     struct create_topics_topic wanted = {0};
     struct create_partitions_request in = {.timeout_ms = TIMEOUT_MS};
@@ -156,7 +156,7 @@ static int alter(struct call *t)
     return status;
 }
 
-static int remove_topics(struct call *t)
+static int remove_topics(struct tool_call *t)
 {
     struct delete_topics_request in = {.timeout_ms = TIMEOUT_MS};
     struct delete_topics_response out = {0};

@@ -10,7 +10,7 @@
 #define TIMEOUT_MS 25000
 
 struct description {
-    struct call *call;
+    struct tool_call *call;
     struct describe_cluster_response cluster;
     struct list_partition_reassignments_response moves;
     const struct metadata_topic_result *topic;
@@ -38,7 +38,7 @@ static int32_t replicas_wanted(const struct description *d, int32_t partition, i
 static bool is_reported(const struct description *d,
                         const struct describe_topic_partitions_partition *p)
 {
-    const struct call *t = d->call;
+    const struct tool_call *t = d->call;
     int64_t min_isr = 1;
     bool led = false;
     FOR_EACH (broker, d->cluster.brokers, d->cluster.brokers_count)
@@ -131,7 +131,7 @@ static void head_print(const struct description *d)
     buffer_deinit(&configs);
 }
 
-int topics_describe(struct call *t)
+int topics_describe(struct tool_call *t)
 {
     struct description d = {.call = t, .page = 2000};
     struct list_partition_reassignments_request all = {.timeout_ms = TIMEOUT_MS,

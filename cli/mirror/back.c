@@ -14,7 +14,7 @@
 
 struct going_back {
     struct sides sides;
-    struct sender sender;
+    struct mirror_sender sender;
     VEC(struct way) ways;              /* those of a topic stand together */
     struct map topics;                 /* name -> struct back_ends */
     struct alter_mirror_request steps; /* has the topics whose records go back */
@@ -287,9 +287,9 @@ static int go(struct going_back *g, const struct args *a)
     if (follow && g->ways.count == 0)
         return say(STATUS_REFUSED, "no topic of mirror %s is promoted", a->words.items[0]);
     int status =
-        confirm(a, "Write to %d topics at " SLICE_FMT "%s?", g->steps.topics_count,
-                SLICE_ARG(g->sides.mirror.source),
-                follow ? "" : ", return the groups' offsets, and take no more writes here");
+        args_confirm(a, "Write to %d topics at " SLICE_FMT "%s?", g->steps.topics_count,
+                     SLICE_ARG(g->sides.mirror.source),
+                     follow ? "" : ", return the groups' offsets, and take no more writes here");
     if (status == STATUS_DONE && g->ways.count > 0)
         status = sender_start(&g->sender, &g->sides.source);
     if (status == STATUS_DONE)

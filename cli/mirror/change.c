@@ -148,9 +148,9 @@ int run_mirror_change(struct cluster *c, const struct args *a)
     if (status != STATUS_DONE || dry)
         return status;
     if (cuts)
-        status = confirm(a, "Follow the restored source with all topics, and give this up?");
+        status = args_confirm(a, "Follow the restored source with all topics, and give this up?");
     if (slice_equals_text(in.action, "delete"))
-        status = confirm(a, "Delete mirror %s? Its topics stay.", a->words.items[0]);
+        status = args_confirm(a, "Delete mirror %s? Its topics stay.", a->words.items[0]);
     if (status == STATUS_DONE)
         status = mirror_alter(c, &in, &out);
     return status == STATUS_DONE ? news_print(c, &out, &told) : status;
@@ -219,7 +219,8 @@ int run_mirror_promote(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE)
         status = accept_once(c, a, &in);
     if (status == STATUS_DONE)
-        status = confirm(a, "Stop copying %s of mirror %s for good, and take writes here?",
+        status =
+            args_confirm(a, "Stop copying %s of mirror %s for good, and take writes here?",
                          in.topics_count > 0 ? "these topics" : "all topics", a->words.items[0]);
     int64_t began_ms = clock_monotonic_ms();
     if (status == STATUS_DONE)
@@ -274,8 +275,8 @@ int run_mirror_failover(struct cluster *c, const struct args *a)
         status = losses_print(c, a, in, &told);
     if (status != STATUS_DONE || arg(a, "dry-run") != NULL)
         return status;
-    status = confirm(a, "Take writes here, and give up this and what mirror %s has not seen?",
-                     a->words.items[0]);
+    status = args_confirm(a, "Take writes here, and give up this and what mirror %s has not seen?",
+                          a->words.items[0]);
     return status == STATUS_DONE ? sides_change(c, &in, &told, "take writes here") : status;
 }
 
@@ -299,7 +300,8 @@ int run_mirror_turn(struct cluster *c, const struct args *a)
             say(status, SLICE_FMT, SLICE_ARG(it->sentence)); /* each loss has a name to accept */
     if (status != STATUS_DONE || arg(a, "dry-run") != NULL)
         return status;
-    status = confirm(a,
+    status =
+        args_confirm(a,
                      reverses ? "Stop taking writes here, and follow %s?"
                               : "Follow %s, and set aside the records that only this cluster has?",
                      arg(a, "source"));

@@ -45,7 +45,7 @@ static int misplaced(const struct way *w, int64_t offset)
                (long long)offset);
 }
 
-int sender_start(struct sender *s, struct cluster *source)
+int sender_start(struct mirror_sender *s, struct cluster *source)
 {
     struct init_producer_id_request in = {.producer_id = -1, .producer_epoch = -1};
     struct init_producer_id_response out;
@@ -56,7 +56,7 @@ int sender_start(struct sender *s, struct cluster *source)
     } while (status == STATUS_DONE && cluster_again(out.error_code, deadline_ms));
     if (status != STATUS_DONE)
         return status;
-    *s = (struct sender){source, out.producer_id, out.producer_epoch};
+    *s = (struct mirror_sender){source, out.producer_id, out.producer_epoch};
     return out.error_code == ERR_NONE
                ? STATUS_DONE
                : say_refused(out.error_code, SLICE_NULL, "the source gives no producer id");
@@ -361,7 +361,7 @@ int sender_check(const struct way *w)
                SLICE_ARG(w->source.topic), w->source.partition, (long long)w->next);
 }
 
-int sender_send(struct sender *s, struct way **ways, size_t count)
+int sender_send(struct mirror_sender *s, struct way **ways, size_t count)
 {
     struct arena kept = cluster_scratch(s->source);
     struct parcel *parcels = arena_need(&s->source->arena, sizeof(*parcels) * (count + 1));

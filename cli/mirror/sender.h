@@ -19,15 +19,15 @@ struct way {
     int64_t open;         /* transactions at the source */
 };
 
-struct sender {
+struct mirror_sender {
     struct cluster *source;
     int64_t producer_id; /* for the batches outside of transactions */
     int16_t epoch;
 };
 
-int sender_start(struct sender *s, struct cluster *source) MUST_CHECK;
+int sender_start(struct mirror_sender *s, struct cluster *source) MUST_CHECK;
 /* Refuses a current batch that cannot get its offsets there. */
 int sender_check(const struct way *w) MUST_CHECK;
 /* Sends the current batch of each way that has one, and raises `next`. */
-int sender_send(struct sender *s, struct way **ways, size_t count) MUST_CHECK;
+int sender_send(struct mirror_sender *s, struct way **ways, size_t count) MUST_CHECK;
 void way_deinit(struct way *w);

@@ -53,7 +53,7 @@ size_t escapes_replace(char *text)
     return (size_t)(to - text);
 }
 
-static void text_add(struct format *f, const char *text, size_t size)
+static void text_add(struct records_format *f, const char *text, size_t size)
 {
     struct format_part part = {.token = '"', .text = slice_to_text(slice_of(text, size))};
     part.text_size = escapes_replace(part.text);
@@ -84,7 +84,7 @@ static char *inside(const char **at, const char *open, const char *close)
     return text;
 }
 
-int format_read(struct format *f, const char *text, char *wrong)
+int format_read(struct records_format *f, const char *text, char *wrong)
 {
     for (const char *at = text; *at != '\0';) {
         size_t size = strcspn(at, "%");
@@ -113,7 +113,7 @@ int format_read(struct format *f, const char *text, char *wrong)
     return 0;
 }
 
-void format_deinit(struct format *f)
+void format_deinit(struct records_format *f)
 {
     FOR_EACH (part, f->parts.items, f->parts.count)
         free(part->text);
@@ -122,7 +122,7 @@ void format_deinit(struct format *f)
 
 /* --- writing --- */
 
-static void bytes_write(const struct format *f, struct slice bytes, char encoding,
+static void bytes_write(const struct records_format *f, struct slice bytes, char encoding,
                         struct buffer *out)
 {
     if (encoding == 'h') {
@@ -145,11 +145,11 @@ static void bytes_write(const struct format *f, struct slice bytes, char encodin
 }
 
 /* Writes each header as `form` says, where %k is the name and %v the value. */
-static void headers_write(const struct format *f, const char *form, struct slice headers,
+static void headers_write(const struct records_format *f, const char *form, struct slice headers,
                           struct buffer *out)
 {
     struct slice name, value;
-    struct format plain = {.show = f->show};
+    struct records_format plain = {.show = f->show};
     bool first = true;
     while (record_header_next(&headers, &name, &value) == 1) {
         if (form == NULL) {
@@ -189,7 +189,7 @@ static long long size_of(struct slice bytes)
     return slice_is_null(bytes) ? -1 : (long long)bytes.size;
 }
 
-static void part_write(const struct format *f, const struct format_part *part,
+static void part_write(const struct records_format *f, const struct format_part *part,
                        const struct shown *r, struct buffer *out)
 {
     uint8_t size[4];
@@ -231,7 +231,7 @@ static void part_write(const struct format *f, const struct format_part *part,
     }
 }
 
-void format_write(const struct format *f, const struct shown *r, struct buffer *out)
+void format_write(const struct records_format *f, const struct shown *r, struct buffer *out)
 {
     FOR_EACH (part, f->parts.items, f->parts.count)
         part_write(f, part, r, out);

@@ -36,7 +36,7 @@ struct format_part {
     size_t text_size;
 };
 
-struct format {
+struct records_format {
     VEC(struct format_part) parts;
     const char *null; /* what null and empty values are printed as */
     bool show;        /* bytes of records must not control the terminal */
@@ -46,9 +46,9 @@ struct format {
 size_t escapes_replace(char *text);
 
 /* 0, or -EINVAL with the wrong token in *wrong. */
-int format_read(struct format *f, const char *text, char *wrong) MUST_CHECK;
-void format_deinit(struct format *f);
-void format_write(const struct format *f, const struct shown *r, struct buffer *out);
+int format_read(struct records_format *f, const char *text, char *wrong) MUST_CHECK;
+void format_deinit(struct records_format *f);
+void format_write(const struct records_format *f, const struct shown *r, struct buffer *out);
 /* kcat's envelope (-J), on one line. */
 void format_write_envelope(const struct shown *r, struct buffer *out);
 /* This program's form (--json), which `produce --json` reads. */

@@ -55,7 +55,7 @@ static int input_open(struct slice value)
     return fd;
 }
 
-int job_start(struct job *j, const char *command, const struct shown *record)
+int job_start(struct records_job *j, const char *command, const struct shown *record)
 {
     char *words[] = {(char *)"sh", (char *)"-c", (char *)(uintptr_t)command, NULL};
     posix_spawn_file_actions_t files;
@@ -84,7 +84,7 @@ int job_start(struct job *j, const char *command, const struct shown *record)
     return rc;
 }
 
-int job_wait(struct job *j, int wait_ms)
+int job_wait(struct records_job *j, int wait_ms)
 {
     struct pollfd end = {.fd = j->fd, .events = POLLIN};
     int how = 0;
@@ -146,7 +146,7 @@ static void family_end(struct family *f, int signal)
     family_send(f, SIGCONT);
 }
 
-void job_stop(struct job *j)
+void job_stop(struct records_job *j)
 {
     struct family f = {0};
     vec_push(&f.pids, j->pid);

@@ -5,14 +5,14 @@
 
 #include "cli/records/format.h"
 
-struct job {
+struct records_job {
     pid_t pid;
     int fd; /* readable when the process has ended */
 };
 
 /* The command reads the value from standard input, and finds the rest in variables. 0 or -errno. */
-int job_start(struct job *j, const char *command, const struct shown *record) MUST_CHECK;
+int job_start(struct records_job *j, const char *command, const struct shown *record) MUST_CHECK;
 /* Returns the exit status as a shell shows it, or -1 if the command still runs after wait_ms. */
-int job_wait(struct job *j, int wait_ms);
+int job_wait(struct records_job *j, int wait_ms);
 /* Ends a command that still runs, with its descendants: SIGTERM, and two seconds later SIGKILL. */
-void job_stop(struct job *j);
+void job_stop(struct records_job *j);

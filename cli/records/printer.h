@@ -6,7 +6,7 @@
 #include "cli/records/decoding.h"
 
 struct printer {
-    struct format format;
+    struct records_format format;
     bool json, envelope, unbuffered;
     char *end;                      /* behind each envelope */
     int64_t left;                   /* records that are still wanted */

@@ -21,7 +21,7 @@
 #define WAIT_MS         1000
 
 struct input {
-    struct producer producer;
+    struct records_producer producer;
     bool json, nulls;
     bool told_other_topic;
     struct slice delimiter, key_delimiter; /* the second one may be null */
@@ -329,7 +329,7 @@ static int options_read(struct input *in, struct cluster *c, const struct args *
 int run_produce(struct cluster *c, const struct args *a)
 {
     static struct input in;
-    struct producer *p = &in.producer;
+    struct records_producer *p = &in.producer;
     int status = options_read(&in, c, a);
     if (status == STATUS_DONE)
         status = encoders_open(&in, c, a);

@@ -26,7 +26,7 @@ static int32_t any_partition(int32_t partitions)
     return (int32_t)(number % (uint32_t)partitions);
 }
 
-static int leaders_take(struct producer *p, const struct metadata_topic_result *topic)
+static int leaders_take(struct records_producer *p, const struct metadata_topic_result *topic)
 {
     p->leaders_unknown = false;
     FOR_EACH (it, topic->partitions, topic->partitions_count)
@@ -37,7 +37,7 @@ static int leaders_take(struct producer *p, const struct metadata_topic_result *
     return STATUS_DONE;
 }
 
-static int topic_find(struct producer *p)
+static int topic_find(struct records_producer *p)
 {
     struct cluster *c = p->cluster;
     struct metadata_topic name = {.name = p->topic};
@@ -58,7 +58,7 @@ static int topic_find(struct producer *p)
     return status == STATUS_DONE && m.topics_count == 1 ? leaders_take(p, m.topics) : status;
 }
 
-static int id_get(struct producer *p)
+static int id_get(struct records_producer *p)
 {
     struct init_producer_id_request in;
     struct init_producer_id_response out;
@@ -80,7 +80,7 @@ static int id_get(struct producer *p)
     return STATUS_DONE;
 }
 
-static int rules_read(struct producer *p, const struct settings *s)
+static int rules_read(struct records_producer *p, const struct settings *s)
 {
     const char *codec = setting(s, "compression.type"), *acks = setting(s, "acks");
     const char *partitioner = setting(s, "partitioner");
@@ -103,13 +103,13 @@ static int rules_read(struct producer *p, const struct settings *s)
     return STATUS_DONE;
 }
 
-int producer_start(struct producer *p, struct cluster *c, struct slice topic)
+int producer_start(struct records_producer *p, struct cluster *c, struct slice topic)
 {
-    *p = (struct producer){.cluster = c,
-                           .topic = topic,
-                           .producer_id = BATCH_NO_PRODUCER,
-                           .producer_epoch = -1,
-                           .batch_max = BATCH_BYTES};
+    *p = (struct records_producer){.cluster = c,
+                                   .topic = topic,
+                                   .producer_id = BATCH_NO_PRODUCER,
+                                   .producer_epoch = -1,
+                                   .batch_max = BATCH_BYTES};
     int status = rules_read(p, &c->settings);
     if (status == STATUS_DONE)
         status = topic_find(p);
@@ -119,7 +119,7 @@ int producer_start(struct producer *p, struct cluster *c, struct slice topic)
     return status;
 }
 
-static void stop(struct producer *p)
+static void stop(struct records_producer *p)
 {
     for (int32_t i = 0; i < p->parts_count; i++) {
         batch_builder_deinit(&p->parts[i].open);
@@ -142,7 +142,7 @@ static bool has_work(const struct producer_part *part)
     return part->sent.size > 0 || open_size(part) > 0;
 }
 
-int producer_add(struct producer *p, int32_t partition, int64_t timestamp, struct slice key,
+int producer_add(struct records_producer *p, int32_t partition, int64_t timestamp, struct slice key,
                  struct slice value, struct slice headers, int32_t headers_count)
 {
     size_t size = key.size + value.size + headers.size + 64;
@@ -164,7 +164,7 @@ int producer_add(struct producer *p, int32_t partition, int64_t timestamp, struc
     return status;
 }
 
-static bool is_idle(const struct producer *p)
+static bool is_idle(const struct records_producer *p)
 {
     for (int32_t i = 0; i < p->parts_count; i++)
         if (has_work(&p->parts[i]))
@@ -190,7 +190,7 @@ static void records_move(const struct batch_builder *from, size_t bytes, struct 
 }
 
 /* Makes a batch of the open records, or of the first ones if all are too large for the topic. */
-static int batch_close(struct producer *p, struct producer_part *part)
+static int batch_close(struct records_producer *p, struct producer_part *part)
 {
     struct batch_builder b, rest;
     batch_builder_init(&rest);
@@ -217,7 +217,7 @@ static int batch_close(struct producer *p, struct producer_part *part)
 
 /* The batch was too large for the topic, and was not written. Its records go back in front of the
  * waiting ones, to be sent in smaller batches. */
-static int batch_reopen(struct producer *p, struct producer_part *part)
+static int batch_reopen(struct records_producer *p, struct producer_part *part)
 {
     struct buffer scratch = {0};
     struct slice body = SLICE_NULL;
@@ -261,7 +261,7 @@ static bool is_about_records(int16_t error)
            error == ERR_INVALID_TIMESTAMP || error == ERR_RECORD_LIST_TOO_LARGE;
 }
 
-static int refused(struct producer *p, struct producer_part *part,
+static int refused(struct records_producer *p, struct producer_part *part,
                    const struct produce_partition_result *in)
 {
     struct slice reason = in->error_message;
@@ -274,7 +274,7 @@ static int refused(struct producer *p, struct producer_part *part,
     return is_about_records(in->error_code) ? STATUS_DONE : status;
 }
 
-static int part_take(struct producer *p, struct producer_part *part,
+static int part_take(struct records_producer *p, struct producer_part *part,
                      const struct produce_partition_result *in)
 {
     part->asked = -1;
@@ -294,7 +294,7 @@ static int part_take(struct producer *p, struct producer_part *part,
     return refused(p, part, in);
 }
 
-static int answer_take(struct producer *p, const struct cluster_node *node)
+static int answer_take(struct records_producer *p, const struct cluster_node *node)
 {
     struct produce_response out;
     struct arena arena;
@@ -320,7 +320,7 @@ static bool is_due(const struct producer_part *part, int32_t node_id)
            part->again_ms <= clock_monotonic_ms();
 }
 
-static int request_send(struct producer *p, struct cluster_node *node)
+static int request_send(struct records_producer *p, struct cluster_node *node)
 {
     struct arena arena;
     struct produce_topic topic = {.name = p->topic};
@@ -350,7 +350,7 @@ static int request_send(struct producer *p, struct cluster_node *node)
     return status;
 }
 
-static bool is_wanted(const struct producer *p, int32_t node_id)
+static bool is_wanted(const struct records_producer *p, int32_t node_id)
 {
     for (int32_t i = 0; i < p->parts_count; i++)
         if (is_due(&p->parts[i], node_id))
@@ -359,7 +359,7 @@ static bool is_wanted(const struct producer *p, int32_t node_id)
 }
 
 /* Gives up requests whose connection is closed, or whose broker is no longer the leader. */
-static void questions_check(struct producer *p)
+static void questions_check(struct records_producer *p)
 {
     int64_t now_ms = clock_monotonic_ms();
     for (int32_t i = 0; i < p->parts_count; i++) {
@@ -377,7 +377,7 @@ static void questions_check(struct producer *p)
     }
 }
 
-static void leaders_look(struct producer *p)
+static void leaders_look(struct records_producer *p)
 {
     struct metadata_response m;
     int64_t now_ms = clock_monotonic_ms();
@@ -391,7 +391,7 @@ static void leaders_look(struct producer *p)
 }
 
 /* Fails if a record has waited for too long. */
-static int deadline_check(const struct producer *p)
+static int deadline_check(const struct records_producer *p)
 {
     int64_t now_ms = clock_monotonic_ms();
     for (int32_t i = 0; i < p->parts_count; i++)
@@ -402,7 +402,7 @@ static int deadline_check(const struct producer *p)
 }
 
 /* Sends what is due. Returns an exit status; *waiting: something has to be tried again soon. */
-static int send_all(struct producer *p, bool *waiting)
+static int send_all(struct records_producer *p, bool *waiting)
 {
     int status = STATUS_DONE;
     FOR_EACH (node, p->cluster->nodes.items, p->cluster->nodes.count) {
@@ -423,7 +423,7 @@ static int send_all(struct producer *p, bool *waiting)
     return status;
 }
 
-int producer_turn(struct producer *p, int input_fd, int wait_ms)
+int producer_turn(struct records_producer *p, int input_fd, int wait_ms)
 {
     struct cluster *c = p->cluster;
     bool waiting;
@@ -449,7 +449,7 @@ int producer_turn(struct producer *p, int input_fd, int wait_ms)
     return status == STATUS_DONE ? deadline_check(p) : status;
 }
 
-int producer_finish(struct producer *p, int64_t added)
+int producer_finish(struct records_producer *p, int64_t added)
 {
     int status = STATUS_DONE;
     while (status == STATUS_DONE && !is_idle(p))

@@ -291,7 +291,7 @@ static bool lock_keep(struct worker *w, struct delivery *d, int64_t offset)
 /* Runs the command, and returns its verdict. Meanwhile the member stays in its group. */
 static int command_run(struct worker *w, struct delivery *d, const struct shown *record)
 {
-    struct job job;
+    struct records_job job;
     int rc = job_start(&job, w->command, record);
     if (rc < 0) {
         w->status = say(STATUS_REFUSED, "cannot run the command: %s", strerror(-rc));

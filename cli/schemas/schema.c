@@ -270,8 +270,8 @@ static int delete_versions(struct job *j)
         j->version = v.version;
         snprintf(which, sizeof(which), "version %d", v.version);
     }
-    int status = confirm(j->args, "Delete %s of %s%s?", which, j->word,
-                         permanent ? " for good, although records may need the schema" : "");
+    int status = args_confirm(j->args, "Delete %s of %s%s?", which, j->word,
+                              permanent ? " for good, although records may need the schema" : "");
     if (status != STATUS_DONE)
         return status;
     const struct json *answer = delete_ask(j, "");

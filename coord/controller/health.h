@@ -23,7 +23,7 @@
 #define HEALTH_LOSSES      4  /* so many of them make a lossy link */
 #define HEALTH_ALL_FOLDERS UINT64_MAX
 
-/* As in replication/folder_health.h. */
+/* As in replication/replicas/folder_health.h. */
 struct health_folder {
     struct slice path;
     int64_t stalled_ms, sync_us, sync_age_ms;

@@ -61,7 +61,7 @@ void apply_answer_int64(struct apply *a, int64_t value)
     a->value = slice_of(bytes, 8);
 }
 
-enum error_code refuse(char reason[REASON_SIZE], enum error_code code, const char *fmt, ...)
+enum error_code apply_refuse(char reason[REASON_SIZE], enum error_code code, const char *fmt, ...)
 {
     va_list args;
     va_start(args, fmt);

@@ -121,7 +121,8 @@ static enum error_code operate(const struct image *img, struct settings *s,
 {
     enum scope scope = w->scope;
     if (op->name.size == 0 || op->name.size > CONFIG_NAME_MAX || op->value.size > CONFIG_VALUE_MAX)
-        return refuse(reason, ERR_INVALID_CONFIG, "Name or value of a configuration is too long");
+        return apply_refuse(reason, ERR_INVALID_CONFIG,
+                            "Name or value of a configuration is too long");
     if (!w->checked && scope == SCOPE_TOPIC && topic_config_find(op->name) == NULL &&
         op->operation != CONFIG_DELETE)
         return topic_config_check_named(op->name, op->value, reason);
@@ -132,9 +133,9 @@ static enum error_code operate(const struct image *img, struct settings *s,
     case CONFIG_APPEND:
     case CONFIG_SUBTRACT:
         if (!w->checked && !is_list(op->name, scope))
-            return refuse(reason, ERR_INVALID_CONFIG,
-                          "Can't append to or subtract from key %.*s: it is not a list",
-                          (int)op->name.size, (const char *)op->name.data);
+            return apply_refuse(reason, ERR_INVALID_CONFIG,
+                                "Can't append to or subtract from key %.*s: it is not a list",
+                                (int)op->name.size, (const char *)op->name.data);
         if (slice_is_null(op->value))
             break;
         combine(img, s, op, scope);
@@ -145,10 +146,10 @@ static enum error_code operate(const struct image *img, struct settings *s,
         configs_put(&s->configs, &s->count, op->name, op->value);
         return ERR_NONE;
     default:
-        return refuse(reason, ERR_INVALID_REQUEST, "Unknown operation %d", op->operation);
+        return apply_refuse(reason, ERR_INVALID_REQUEST, "Unknown operation %d", op->operation);
     }
-    return refuse(reason, ERR_INVALID_CONFIG, "Null value not supported for %.*s",
-                  (int)MIN(op->name.size, (size_t)150), (const char *)op->name.data);
+    return apply_refuse(reason, ERR_INVALID_CONFIG, "Null value not supported for %.*s",
+                        (int)MIN(op->name.size, (size_t)150), (const char *)op->name.data);
 }
 
 static enum error_code check_names(const struct wish *w, char reason[REASON_SIZE])
@@ -156,7 +157,7 @@ static enum error_code check_names(const struct wish *w, char reason[REASON_SIZE
     for (int32_t i = 0; i < w->ops_count; i++) {
         for (int32_t j = 0; j < i; j++) {
             if (slice_equal(w->ops[i].name, w->ops[j].name))
-                return refuse(reason, ERR_INVALID_REQUEST, "A configuration is named twice");
+                return apply_refuse(reason, ERR_INVALID_REQUEST, "A configuration is named twice");
         }
     }
     return ERR_NONE;
@@ -193,8 +194,8 @@ static enum error_code prepare(const struct image *img, const struct wish *w, st
                                char reason[REASON_SIZE])
 {
     enum error_code err = w->ops_count > RESOURCE_SETTINGS_MAX
-                              ? refuse(reason, ERR_INVALID_REQUEST, "More than %d configurations",
-                                       RESOURCE_SETTINGS_MAX)
+                              ? apply_refuse(reason, ERR_INVALID_REQUEST,
+                                             "More than %d configurations", RESOURCE_SETTINGS_MAX)
                               : check_names(w, reason);
     for (int32_t i = 0; err == ERR_NONE && i < w->ops_count; i++)
         err = operate(img, s, &w->ops[i], w, reason);
@@ -227,7 +228,7 @@ static enum error_code check(const struct image *img, const struct alter_configs
 {
     *s = (struct settings){0};
     if (!slice_is_null(c->topic) && image_find_topic(img, c->topic) == NULL)
-        return refuse(reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "No such topic");
+        return apply_refuse(reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "No such topic");
     *s = settings_now(img, c);
     struct wish wish = {slice_is_null(c->topic) ? SCOPE_SERVER : SCOPE_TOPIC, 0, checked, c->ops,
                         c->ops_count};
@@ -289,13 +290,13 @@ static enum error_code check_resource(const struct image *img, const struct alte
     *s = (struct settings){0};
     const struct image_resource *r = image_find_resource(img, c->kind, c->name);
     if (c->name.size == 0 || c->name.size > RESOURCE_NAME_MAX)
-        return refuse(reason, ERR_INVALID_REQUEST, "A resource's name must have 1 to %d bytes",
-                      RESOURCE_NAME_MAX);
+        return apply_refuse(reason, ERR_INVALID_REQUEST,
+                            "A resource's name must have 1 to %d bytes", RESOURCE_NAME_MAX);
     if (r == NULL && c->kind == RESOURCE_MIRROR)
-        return refuse(reason, ERR_RESOURCE_NOT_FOUND, "There is no such mirror");
+        return apply_refuse(reason, ERR_RESOURCE_NOT_FOUND, "There is no such mirror");
     if (r == NULL && img->resources != NULL && img->resources->count >= RESOURCES_MAX)
-        return refuse(reason, ERR_POLICY_VIOLATION, "More than %d resources have settings",
-                      RESOURCES_MAX);
+        return apply_refuse(reason, ERR_POLICY_VIOLATION, "More than %d resources have settings",
+                            RESOURCES_MAX);
     if (r != NULL && !c->replace_all)
         *s = (struct settings){configs_copy(r->configs, r->configs_count), r->configs_count};
     struct wish wish = {c->kind == RESOURCE_BROKER ? SCOPE_SERVER : SCOPE_OTHER, c->kind, checked,

@@ -6,8 +6,8 @@
 #include "coord/metadata/metadata_internal.h"
 #include "proto/wire.h"
 
-#define PLACE_OF_LISTS 6
-#define PLACES_MAX     64
+#define PLACE_OF_LISTS  6
+#define PREFETCH_PLACES 64
 
 static void digest_configs(struct wire_writer *w, const struct image_config *configs, int count)
 {
@@ -179,7 +179,7 @@ uint64_t metadata_digest(const struct metadata *m)
     struct buffer bytes = {0};
     struct wire_writer w;
     wire_writer_init(&w, &bytes);
-    for (int place = 0; place < PLACES_MAX; place++)
+    for (int place = 0; place < PREFETCH_PLACES; place++)
         digest_place(&w, m, place);
     wire_writer_deinit(&w);
     uint64_t hash = 0xcbf29ce484222325u;

@@ -23,7 +23,7 @@ enum error_code handover_end(struct apply *a, const struct alter_partition *c)
     bool demoted = demotion_hands_over(a->m->img, topic, c->partition);
     election_init(&e, a->m->img, topic, c->partition);
     if (e.successor < 0 || c->verdict < HANDOVER_READY || c->verdict > HANDOVER_OVERDUE)
-        return refuse(a->reason, ERR_INVALID_REQUEST, "The verdict fits no handover");
+        return apply_refuse(a->reason, ERR_INVALID_REQUEST, "The verdict fits no handover");
     if (c->verdict != HANDOVER_STALLED || image_leader_moves_away(e.p) || demoted)
         election_force(&e, e.successor);
     e.successor = -1;

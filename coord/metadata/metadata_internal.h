@@ -48,7 +48,7 @@ void apply_answer_int64(struct apply *a, int64_t value);
 
 /* Writes the reason and returns code. A reason from an apply_*() function is stored with the
  * results, so its text is part of the state: see rule 3 in level.h before you change it. */
-enum error_code refuse(char reason[REASON_SIZE], enum error_code code, const char *fmt, ...)
+enum error_code apply_refuse(char reason[REASON_SIZE], enum error_code code, const char *fmt, ...)
     PRINTF(3, 4);
 
 #define COMMAND_APPLY(KIND, number, level, name, type)                                             \

@@ -46,7 +46,8 @@ static enum error_code check_broker(struct apply *a, int32_t node_id, int64_t br
 {
     const struct image_broker *b = image_find_broker(a->m->img, node_id);
     if (b == NULL || b->epoch != broker_epoch)
-        return refuse(a->reason, ERR_STALE_BROKER_EPOCH, "The broker was registered again since");
+        return apply_refuse(a->reason, ERR_STALE_BROKER_EPOCH,
+                            "The broker was registered again since");
     return ERR_NONE;
 }
 
@@ -84,12 +85,12 @@ enum error_code apply_replica_failed(struct apply *a, const struct replica_faile
         return err;
     const struct image_topic *topic = image_find_topic_by_id(img, c->topic_id);
     if (topic == NULL)
-        return refuse(a->reason, ERR_UNKNOWN_TOPIC_ID, "No topic has this id");
+        return apply_refuse(a->reason, ERR_UNKNOWN_TOPIC_ID, "No topic has this id");
     const struct image_partition *p = image_find_partition(topic, c->partition);
     if (p == NULL)
-        return refuse(a->reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "No such partition");
+        return apply_refuse(a->reason, ERR_UNKNOWN_TOPIC_OR_PARTITION, "No such partition");
     if (c->serves && p->isr_count == 1 && p->isr[0] == c->node_id)
-        return refuse(a->reason, ERR_INELIGIBLE_REPLICA, "No other replica is in sync");
+        return apply_refuse(a->reason, ERR_INELIGIBLE_REPLICA, "No other replica is in sync");
     if (c->serves || level_of(img) < LEVEL_OFFLINE_REPLICAS)
         give_up(a, topic, c);
     /* Otherwise the replica was removed since, or its state is known already. */

@@ -39,22 +39,23 @@ static enum error_code check_brokers(const struct image *img, const struct alter
                                      char reason[REASON_SIZE])
 {
     if (c->replicas_count == 0)
-        return refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
-                      "The manual partition assignment includes an empty replica list.");
+        return apply_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+                            "The manual partition assignment includes an empty replica list.");
     if (c->replicas_count > IMAGE_REPLICAS_MAX)
-        return refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT, "A partition has at most %d replicas",
-                      IMAGE_REPLICAS_MAX);
+        return apply_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+                            "A partition has at most %d replicas", IMAGE_REPLICAS_MAX);
     for (int32_t i = 0; i < c->replicas_count; i++) {
         int32_t id = c->replicas[i];
         if (ids_contain(c->replicas, i, id))
-            return refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
-                          "The manual partition assignment includes the broker %d more than once.",
-                          id);
+            return apply_refuse(
+                reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+                "The manual partition assignment includes the broker %d more than once.", id);
         if (image_find_broker(img, id) == NULL)
-            return refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
-                          "The manual partition assignment includes broker %d, but no such broker "
-                          "is registered.",
-                          id);
+            return apply_refuse(
+                reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+                "The manual partition assignment includes broker %d, but no such broker "
+                "is registered.",
+                id);
     }
     return ERR_NONE;
 }
@@ -65,8 +66,8 @@ static enum error_code check_factor(const struct image_partition *p,
     int now = p->replicas_count - p->removing_count;
     if (c->allow_factor_change || c->replicas_count == now)
         return ERR_NONE;
-    return refuse(reason, ERR_INVALID_REPLICATION_FACTOR,
-                  "The replication factor is changed from %d to %d", now, c->replicas_count);
+    return apply_refuse(reason, ERR_INVALID_REPLICATION_FACTOR,
+                        "The replication factor is changed from %d to %d", now, c->replicas_count);
 }
 
 static enum error_code check_target(const struct image *img, const struct image_partition *p,
@@ -78,19 +79,20 @@ static enum error_code check_target(const struct image *img, const struct image_
     struct ids removing =
         ids_without(p->replicas, p->replicas_count, c->replicas, MAX(c->replicas_count, 0));
     if (err == ERR_NONE && c->replicas_count + removing.count > IMAGE_REPLICAS_MAX)
-        return refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
-                      "A partition has at most %d replicas while it moves", IMAGE_REPLICAS_MAX);
+        return apply_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+                            "A partition has at most %d replicas while it moves",
+                            IMAGE_REPLICAS_MAX);
     return err;
 }
 
 static enum error_code check_cancel(const struct image_partition *p, char reason[REASON_SIZE])
 {
     if (!moves(p))
-        return refuse(reason, ERR_NO_REASSIGNMENT_IN_PROGRESS, "%s", "");
+        return apply_refuse(reason, ERR_NO_REASSIGNMENT_IN_PROGRESS, "%s", "");
     struct ids kept = ids_without(p->isr, p->isr_count, p->adding, p->adding_count);
     if (ids_without(kept.items, kept.count, p->unsure, p->unsure_count).count == 0)
-        return refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
-                      "None of the old replicas is in sync: they cannot take over again");
+        return apply_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+                            "None of the old replicas is in sync: they cannot take over again");
     return ERR_NONE;
 }
 
@@ -118,13 +120,14 @@ enum error_code metadata_check_alter_reassignment(const struct image *img,
     const struct image_topic *topic = image_find_topic(img, c->topic);
     const struct image_partition *p = topic ? image_find_partition(topic, c->partition) : NULL;
     if (p == NULL)
-        return refuse(reason, ERR_UNKNOWN_TOPIC_OR_PARTITION,
-                      "The partition %d of the topic does not exist.", c->partition);
+        return apply_refuse(reason, ERR_UNKNOWN_TOPIC_OR_PARTITION,
+                            "The partition %d of the topic does not exist.", c->partition);
     enum error_code err =
         c->replicas_count < 0 ? check_cancel(p, reason) : check_target(img, p, c, reason);
     if (err == ERR_NONE && removes_unseen(img, p, c))
-        return refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
-                      "The partition has no leader. Its replicas can be removed when it has one.");
+        return apply_refuse(
+            reason, ERR_INVALID_REPLICA_ASSIGNMENT,
+            "The partition has no leader. Its replicas can be removed when it has one.");
     return err;
 }
 

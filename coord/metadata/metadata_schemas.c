@@ -108,8 +108,9 @@ enum error_code apply_put_schema(struct apply *a, const struct put_schema *c)
         return SCHEMAS_CHANGED;
     int64_t id = c->schema.id >= 0 ? c->schema.id : id_choose(img, c);
     if (id > INT32_MAX)
-        return refuse(a->reason, ERR_POLICY_VIOLATION,
-                      "There is no higher schema id. Choose an unused one in the mode IMPORT");
+        return apply_refuse(
+            a->reason, ERR_POLICY_VIOLATION,
+            "There is no higher schema id. Choose an unused one in the mode IMPORT");
     struct schema_version v = {subject, c->version, subject_context(subject), (int32_t)id,
                                c->deleted};
     const struct image_schema *holder = schemas_find(img, v.context, v.id);
@@ -211,8 +212,8 @@ enum error_code apply_drop_schema(struct apply *a, const struct drop_schema *c)
     if ((c->keeps_id && is_last) || schemas_referrers(img, &v, NULL) != NULL) {
         found = schemas_version(img, stray.subject, stray.version);
         if (found != NULL && found->id != v.id)
-            return refuse(a->reason, ERR_INVALID_REQUEST, "Delete the subject " SLICE_FMT " first",
-                          SLICE_ARG(stray.subject));
+            return apply_refuse(a->reason, ERR_INVALID_REQUEST,
+                                "Delete the subject " SLICE_FMT " first", SLICE_ARG(stray.subject));
         version_put(a, &stray);
         subject_changed(a, schemas_subject(a->m->img, stray.subject));
     }

@@ -18,8 +18,8 @@
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/clock.h"
 
-#define PLACES_MAX 64
-#define LASTED_MS  2000 /* a connection that lasted this long had the right address */
+#define PREFETCH_PLACES 64
+#define LASTED_MS       2000 /* a connection that lasted this long had the right address */
 
 static struct member_place *place_of(const struct quorum *q, raft_id id)
 {
@@ -35,13 +35,13 @@ static struct member_place *place_get(struct quorum *q, raft_id id)
     struct member_place *found = place_of(q, id);
     if (found != NULL)
         return found;
-    if (q->places.list.count >= PLACES_MAX)
+    if (q->places.list.count >= PREFETCH_PLACES)
         vec_remove(&q->places.list, 0);
     vec_push(&q->places.list, ((struct member_place){.id = id, .tried_ms = -LASTED_MS}));
     return &q->places.list.items[q->places.list.count - 1];
 }
 
-void places_note(struct quorum *q, raft_id id, const char *address)
+void prefetch_note(struct quorum *q, raft_id id, const char *address)
 {
     if (address[0] == '\0')
         return;

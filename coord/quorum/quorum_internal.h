@@ -187,7 +187,7 @@ struct member_place {
     int64_t tried_ms;                /* when the last attempt began */
 };
 
-struct places {
+struct member_places {
     VEC(struct member_place) list;
     bool moved; /* this node had another address before, and found no leader when it started */
 };
@@ -295,7 +295,7 @@ struct quorum {
     struct list entries;   /* of struct in_flight */
 
     struct join join;
-    struct places places;
+    struct member_places places;
     struct members members;
     struct rivals rivals;
     struct restore restore;
@@ -376,7 +376,7 @@ void places_begin(struct quorum *q);
 const char *places_locate(void *arg, raft_id id, const char *in_log);
 bool places_member(void *arg, unsigned index, struct transport_member *out);
 /* Notes the address that a member has named itself. */
-void places_note(struct quorum *q, raft_id id, const char *address);
+void prefetch_note(struct quorum *q, raft_id id, const char *address);
 /* The address in controller.quorum.voters; NULL: the node is not named there. */
 const char *places_in_file(const struct quorum *q, int32_t node_id);
 /* The most likely address of a member; "" if none is known. */

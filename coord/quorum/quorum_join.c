@@ -124,7 +124,7 @@ bool join_admit(void *arg, const struct transport_hello *hello)
     else if (hello->restored != q->marker.restored)
         reason = "its log is not from the same restore of the cluster";
     if (reason == NULL) {
-        places_note(q, hello->from, hello->address);
+        prefetch_note(q, hello->from, hello->address);
         return true;
     }
     int64_t now_ms = clock_monotonic_ms();

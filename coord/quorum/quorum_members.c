@@ -150,7 +150,7 @@ enum join_status members_asked(struct quorum *q, const struct transport_hello *h
         return STATUS_REFUSED;
     enum join_status status = take_in(q, hello->from, hello->address);
     if (status == STATUS_JOINED)
-        places_note(q, hello->from, hello->address);
+        prefetch_note(q, hello->from, hello->address);
     return status;
 }
 

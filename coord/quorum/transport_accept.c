@@ -61,7 +61,7 @@ static void probe_when_silent(int fd)
  */
 static void replace_connection(struct transport *t, raft_id from, int fd)
 {
-    struct accepted now = {.from = from, .fd = fd, .cookie = cookie_of(fd)};
+    struct transport_accepted now = {.from = from, .fd = fd, .cookie = cookie_of(fd)};
     probe_when_silent(fd);
     FOR_EACH (last, t->accepted.items, t->accepted.count) {
         if (last->from != from)

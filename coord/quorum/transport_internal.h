@@ -18,7 +18,7 @@
 #define TRANSPORT_IP_SIZE  64 /* an IP address as text */
 
 /* The last connection of a peer that libraft reads from. */
-struct accepted {
+struct transport_accepted {
     raft_id from;
     int fd;
     uint64_t cookie; /* the kernel's unique number of the socket */
@@ -43,7 +43,7 @@ struct transport {
     uv_timer_t greeter;
     VEC(struct greeted *) greeted;
     const char *ask_error; /* constant text: why the last question had no answer */
-    VEC(struct accepted) accepted;
+    VEC(struct transport_accepted) accepted;
     int64_t complained_ms; /* when a refusal was last logged; 0: never */
     bool closing;
     int handles; /* own libuv handles that are still open */

@@ -1,5 +1,5 @@
 /* What the active controller tells a broker about the time. coord/controller/clocks.h counts the
- * vote, and replication/node_clock.h uses it. */
+ * vote, and replication/replicas/node_clock.h uses it. */
 #pragma once
 
 #include <stdint.h>

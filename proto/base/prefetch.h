@@ -10,37 +10,37 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define CACHE_LINE 64
-#define PLACES_MAX 8
+#define CACHE_LINE      64
+#define PREFETCH_PLACES 8
 
 /* Where the parts of one thing are. One thread at a time notes them, and any thread prefetches. */
-struct places {
-    _Atomic uintptr_t of[PLACES_MAX]; /* from place_pack(); 0: none */
+struct prefetch_places {
+    _Atomic uintptr_t of[PREFETCH_PLACES]; /* from prefetch_pack(); 0: none */
 };
 
 /* Returns the address of the first cache line, plus the number of lines. At most 63 count. */
-static inline uintptr_t place_pack(const void *from, size_t size)
+static inline uintptr_t prefetch_pack(const void *from, size_t size)
 {
     uintptr_t offset = (uintptr_t)from % CACHE_LINE;
     uintptr_t lines = from != NULL ? (offset + size + CACHE_LINE - 1) / CACHE_LINE : 0;
     return (uintptr_t)from - offset + (lines < CACHE_LINE ? lines : CACHE_LINE - 1);
 }
 
-static inline void place_prefetch(uintptr_t place)
+static inline void prefetch_place(uintptr_t place)
 {
     uintptr_t lines = place % CACHE_LINE;
     for (uintptr_t i = 0; i < lines; i++)
         __builtin_prefetch((const void *)(place - lines + i * CACHE_LINE));
 }
 
-static inline void places_note(struct places *p, const uintptr_t packed[PLACES_MAX])
+static inline void prefetch_note(struct prefetch_places *p, const uintptr_t packed[PREFETCH_PLACES])
 {
-    for (int i = 0; i < PLACES_MAX; i++)
+    for (int i = 0; i < PREFETCH_PLACES; i++)
         atomic_store_explicit(&p->of[i], packed[i], memory_order_relaxed);
 }
 
-static inline void places_prefetch(const struct places *p)
+static inline void prefetch_all(const struct prefetch_places *p)
 {
-    for (int i = 0; i < PLACES_MAX; i++)
-        place_prefetch(atomic_load_explicit(&p->of[i], memory_order_relaxed));
+    for (int i = 0; i < PREFETCH_PLACES; i++)
+        prefetch_place(atomic_load_explicit(&p->of[i], memory_order_relaxed));
 }

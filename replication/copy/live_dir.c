@@ -6,10 +6,10 @@
 
 #include "proto/base/clock.h"
 #include "replication/copy/journal_ends.h"
+#include "replication/log/files/file_names.h"
 #include "replication/log/files/partition_metadata.h"
-#include "replication/log/log_internal.h"
 #include "replication/log/log_start.h"
-#include "replication/replicas_internal.h"
+#include "replication/replicas/replicas_internal.h"
 
 #define CHECKPOINTS_AGE_MS_MAX 1000
 #define CHANGES_MAX            100
@@ -74,7 +74,7 @@ static int copy_checked(const struct log_copy *c, const struct checkpointed *sai
     int err = log_copy(c, out);
     if (err != 0 || !lacks_records(c, said, out))
         return err;
-    err = log_remove_folder(c->fs, c->to);
+    err = partition_folder_remove(c->fs, c->to);
     out->write_failed = err != 0;
     return err != 0 ? err : -EBADMSG;
 }

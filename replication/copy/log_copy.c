@@ -19,8 +19,9 @@
 #include "replication/copy/checksums.h"
 #include "replication/copy/journal_ends.h"
 #include "replication/log/cleanup/compact.h"
+#include "replication/log/files/file_names.h"
 #include "replication/log/files/partition_metadata.h"
-#include "replication/log/log_internal.h"
+#include "replication/log/log_parts.h"
 #include "replication/log/log_start.h"
 
 #define CHUNK_BYTES    (1 << 20)
@@ -430,7 +431,7 @@ static int copying_end(struct copying *k, int err)
         return err;
     if (err == 0)
         err = of_target(c->fs->sync_dir(c->fs->arg, c->to), k->out);
-    int left = err != 0 ? of_target(log_remove_folder(c->fs, c->to), k->out) : 0;
+    int left = err != 0 ? of_target(partition_folder_remove(c->fs, c->to), k->out) : 0;
     return left != 0 ? left : err;
 }
 
@@ -452,7 +453,7 @@ int log_copy_beginning(const struct log_copy *c, int64_t bytes, bool with_start,
     struct copying k = {.c = c, .out = out, .bytes_max = bytes};
     char path[FS_PATH_MAX];
     *out = (struct log_copied){0};
-    int err = of_target(log_remove_folder(c->fs, c->to), out);
+    int err = of_target(partition_folder_remove(c->fs, c->to), out);
     if (err == 0 && mkdir(c->to, 0755) != 0)
         err = of_target(-errno, out);
     if (err != 0)

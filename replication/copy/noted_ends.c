@@ -6,7 +6,7 @@
 
 #include "replication/copy/log_copy.h"
 #include "replication/log/files/partition_metadata.h"
-#include "replication/replicas_internal.h"
+#include "replication/replicas/replicas_internal.h"
 
 struct log_end {
     struct uuid topic_id;

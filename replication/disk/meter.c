@@ -1,5 +1,6 @@
 /* See meter.h. */
 #include "replication/disk/meter.h"
+#include "proto/base/vec.h"
 
 #define SPAN_US (1000000 / METER_SPANS)
 #define FULL_US 2000000 /* a disk counts as full for so long after a call has found it so */

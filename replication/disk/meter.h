@@ -1,7 +1,10 @@
 /* The times of one disk's writes and syncs. All times are monotonic and above 0. Any thread. */
 #pragma once
 
-#include "replication/folder_health.h"
+#include <stdatomic.h>
+
+#include "proto/base/thread.h"
+#include "replication/disk/figures.h"
 
 #define METER_CALLS 128 /* more calls at once are not watched, but older ones are */
 #define METER_SPANS 4   /* the last second is divided into so many */

@@ -14,8 +14,9 @@
 #include "proto/base/logging.h"
 #include "proto/base/map.h"
 #include "proto/base/mutant.h"
-#include "replication/log/log_internal.h"
+#include "replication/log/files/file_names.h"
 #include "replication/log/log_journal.h"
+#include "replication/log/log_parts.h"
 
 #define UNCACHE_BYTES (8 << 20)  /* what was read would push records out of the page cache */
 #define RUNS_BYTES    (16 << 20) /* each segment's run may reach an equal part of this */

@@ -9,11 +9,11 @@
 #include <string.h>
 
 #include "proto/base/logging.h"
-#include "replication/log/cleanup/log_purges.h"
 #include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_journal.h"
+#include "replication/log/log_purges.h"
 #include "replication/log/log_start.h"
-#include "replication/log/segments/summary.h"
+#include "replication/log/summary.h"
 
 struct log_config log_config_default(void)
 {
@@ -73,8 +73,8 @@ enum error_code log_restore(struct log *log, int64_t start_offset, int64_t clean
     log->cleaned_offset = MIN(cleaned_offset, log_end_offset(log));
     /* The checkpoint is written later than the log's own file, and may be from before a cut.
      * After a clean stop it is not, and the log's file may be an older one. */
-    if (log->has_start)
-        return log->was_clean && start_offset <= log_end_offset(log)
+    if (log->recovery.has_start)
+        return log->recovery.was_clean && start_offset <= log_end_offset(log)
                    ? log_raise_start(log, start_offset)
                    : ERR_NONE;
     log->start_lowered = start_offset > log_end_offset(log);
@@ -204,29 +204,6 @@ void log_close(struct log *log)
     free(log);
 }
 
-struct folder {
-    const struct fs *fs;
-    const char *dir;
-};
-
-static int remove_named(void *arg, const char *name)
-{
-    const struct folder *folder = arg;
-    char path[FS_PATH_MAX];
-    snprintf(path, sizeof(path), "%s/%s", folder->dir, name);
-    int err = folder->fs->remove(folder->fs->arg, path);
-    return err == -ENOENT ? 0 : err;
-}
-
-int log_remove_folder(const struct fs *fs, const char *dir)
-{
-    struct folder folder = {.fs = fs, .dir = dir};
-    int err = fs->list(fs->arg, dir, remove_named, &folder);
-    if (err == 0)
-        err = fs->remove(fs->arg, dir);
-    return err == -ENOENT ? 0 : err;
-}
-
 int log_retire(struct log *log, char retired[FS_PATH_MAX])
 {
     const struct fs *fs = log->fs;
@@ -237,7 +214,7 @@ int log_retire(struct log *log, char retired[FS_PATH_MAX])
     int err = fs->rename(fs->arg, from, retired);
     if (err != -ENOTEMPTY && err != -EEXIST)
         return err;
-    err = log_remove_folder(fs, retired); /* left by an earlier log of this name */
+    err = partition_folder_remove(fs, retired); /* left by an earlier log of this name */
     return err != 0 ? err : fs->rename(fs->arg, from, retired);
 }
 
@@ -249,7 +226,7 @@ int log_delete(struct log *log)
      * partition.metadata is that of the old topic, and the next start sets the folder aside. A new
      * log of the same name syncs the folder above it before any of its records count. */
     int err = log_retire(log, retired);
-    return err != 0 ? err : log_remove_folder(fs, retired);
+    return err != 0 ? err : partition_folder_remove(fs, retired);
 }
 
 int log_succeed(struct log *next, const struct log *log, const char *dir)

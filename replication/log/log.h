@@ -117,8 +117,6 @@ void log_close(struct log *log);
 int log_retire(struct log *log, char retired[FS_PATH_MAX]) MUST_CHECK;
 /* Like log_retire(), but also deletes the folder. 0 or -errno. */
 int log_delete(struct log *log) MUST_CHECK;
-/* Deletes a folder and its files, for example one that log_delete() left. 0 or -errno. */
-int log_remove_folder(const struct fs *fs, const char *dir) MUST_CHECK;
 
 void log_configure(struct log *log, const struct log_config *config);
 /* A write, truncation or sync has failed permanently. The log refuses everything until it is opened

@@ -1,12 +1,10 @@
-/*
- * The fields of struct log, for the files of this folder and those in replication/ that work with
- * its files. partition/ and tier/ have log_parts.h instead.
- */
+/* The fields of struct log, for this folder alone. Others have log_parts.h and log_owner.h. */
 #pragma once
 
 #include "proto/base/thread.h"
 #include "proto/base/vec.h"
-#include "replication/log/log_parts.h"
+#include "replication/log/files/file_names.h"
+#include "replication/log/log_owner.h"
 
 #define LOG_MARKS 64 /* the newest batches, whose positions are known without reading */
 
@@ -21,6 +19,19 @@ struct log_mark {
 struct log_deleted {
     struct segment *segment; /* with a reference */
     int64_t remove_at_ms;
+};
+
+/* What opening the log has found. Only recovery/ writes it. */
+struct log_recovery {
+    bool was_clean;         /* the last stop was clean */
+    bool has_start;         /* the folder had LOG_START_FILE */
+    bool has_checkpoints;   /* it had LOG_START_FILE or LOG_TRUNCATION_FILE */
+    bool has_indexes;       /* it had any file named *index */
+    bool has_epochs;        /* it had LOG_EPOCHS_FILE */
+    bool reindexed;         /* indexes were damaged or missing */
+    int64_t epochs_doubted; /* the first segment that contradicts the epochs */
+    int64_t epochs_from;    /* the epochs from this offset on are rebuilt */
+    int64_t txns_from;      /* transaction indexes from this offset on are rebuilt */
 };
 
 struct log {
@@ -40,7 +51,6 @@ struct log {
     bool start_behind;    /* the file does not have start_offset yet, */
     int64_t start_stored; /* but this offset */
     bool start_lowered;   /* a file has a higher start, which would hide the next records */
-    bool has_start;       /* recovery: the folder had LOG_START_FILE */
     /* Held while LOG_START_FILE is renamed into place; taken after the partition's lock. */
     struct mutex start_lock;
     int64_t lives; /* rises when older starts must not be stored; written under both locks */
@@ -69,14 +79,7 @@ struct log {
     bool suspicion, doubted; /* see log_doubt.h */
     int64_t doubted_offset;  /* -1: none */
     int64_t refused_gap_end; /* of the last gap in the leader's batches that was refused */
-    int64_t epochs_doubted;  /* recovery: the first segment that contradicts the epochs */
-    int64_t epochs_from;     /* recovery: the epochs from this offset on are rebuilt */
-    bool was_clean;          /* recovery: the last stop was clean */
-    bool has_indexes;        /* recovery: the folder had any file named *index */
-    bool has_checkpoints;    /* recovery: the same for LOG_START_FILE or LOG_TRUNCATION_FILE */
-    bool has_epochs;         /* recovery: the same for LOG_EPOCHS_FILE */
-    bool reindexed;          /* recovery: indexes were damaged or missing */
-    int64_t txns_from;       /* recovery: transaction indexes from this offset on are rebuilt */
+    struct log_recovery recovery;
     /* How often it was truncated; a flush that began before the last truncation does not count. */
     int64_t truncations;
     bool failed;      /* everything is refused */
@@ -97,8 +100,6 @@ static inline struct segment *log_active(const struct log *log)
 
 /* Returns the index of the last segment with base offset <= offset (0 if none). */
 size_t log_segment_floor(const struct log *log, int64_t offset);
-/* Parses a file name of 20 digits and `suffix`; *offset is the number. */
-bool log_parse_name(const char *name, const char *suffix, int64_t *offset);
 /* Makes the path of a file in the log's folder. */
 void log_path(const struct log *log, const char *name, char path[FS_PATH_MAX]);
 void log_snapshot_path(const struct log *log, int64_t offset, char path[FS_PATH_MAX]);
@@ -109,36 +110,20 @@ void log_snapshot_path(const struct log *log, int64_t offset, char path[FS_PATH_
 int log_note_producer(struct log *log, struct segment *seg, const struct batch_header *h,
                       struct slice batch, int64_t now_ms);
 void log_clear_marks(struct log *log);
-/* Closes the active segment and begins the next one at base_offset (>= the log's end). */
-enum error_code log_roll(struct log *log, int64_t base_offset, int64_t now_ms) MUST_CHECK;
 /* The age at which the active segment is closed: segment.ms, minus a part of segment.jitter.ms that
  * differs between segments. So segments that begin together are not all closed together. */
 int64_t log_segment_age_max_ms(const struct log *log);
 /* Adds a new, empty segment to the list. 0 or -errno. */
 int log_add_segment(struct log *log, int64_t base_offset, int64_t now_ms) MUST_CHECK;
-/* Makes the name and the small files of a fresh log's folder durable, which is necessary before its
- * first batch counts. The sync of the first segment makes the folder's content durable. Needs no
- * lock. 0 or -errno. */
-int log_sync_folder(const struct log *log) MUST_CHECK;
 /* Makes a fresh log's folder durable at once, before a change that has to be durable. The lock is
  * held. */
 int log_settle(struct log *log) MUST_CHECK;
 /* Notes that everything below `offset` is on disk, which the next checkpoint tells of. */
 void log_note_flushed(struct log *log, int64_t offset);
-/* Returns the recovery point for a checkpoint: everything below it is on disk. */
-int64_t log_tell_recovery_point(struct log *log);
-/* Notes that this checkpoint is on disk. No truncation before it needs a note any more. */
-void log_recovery_point_stored(struct log *log);
 /* Returns the index of the first segment that has something which is not durable. */
 size_t log_first_unsynced(const struct log *log);
 /* Makes a segment durable. The lock is held. */
 int log_sync_segment(struct segment *seg) MUST_CHECK;
-
-/* Lets `next`, which has the same records as `log`, take its place. The folder of `next` is renamed
- * to `dir`. `next` takes over what the records do not tell: epochs without records, and how far the
- * log was compacted. No other thread uses `next` yet. The new name is not synced: call
- * log_sync_folder(). 0 or -errno; after an error nothing has changed. */
-int log_succeed(struct log *next, const struct log *log, const char *dir) MUST_CHECK;
 
 /* Reads a whole batch into `bytes`, which is cleared first, and checks its checksum. 0, -EBADMSG,
  * or another -errno. */
@@ -153,18 +138,15 @@ int log_note_unsure_epochs(struct log *log) MUST_CHECK;
 int log_store_snapshot(struct log *log) MUST_CHECK;
 /* Removes the producer snapshots with offset >= from and < to. */
 void log_remove_snapshots(struct log *log, int64_t from, int64_t to);
+/* Returns -ECANCELED if the loading was canceled, otherwise 0. It is called between two batches, so
+ * that a stop does not wait for a large log. */
+int log_check_canceled(const struct log *log) MUST_CHECK;
 /* Rebuilds the producer state from the newest usable snapshot and the batch headers after it. The
  * transaction indexes from `txns_from` on are rebuilt as well (INT64_MAX: none). */
 int log_rebuild_producers(struct log *log, int64_t txns_from, int64_t now_ms) MUST_CHECK;
 /* Stores the log start in its file. Nothing happens if the log has begun anew, which shows in
  * `lives`. Any thread. 0 or -errno. */
 int log_store_start(struct log *log, int64_t start_offset, int64_t lives) MUST_CHECK;
-/* Replaces a stored start that is above the log's end. It is harmless until the log grows, so
- * only an append has to fail with this call. 0 or -errno. */
-int log_store_lowered_start(struct log *log) MUST_CHECK;
-/* Begins a new life of the log: other threads that are storing an old log start do not finish it.
- * The lock is held. */
-void log_begin_life(struct log *log);
 /* Deletes the first segment. Its files are renamed now, and removed later. 0 or -errno. */
 int log_delete_first(struct log *log, int64_t now_ms) MUST_CHECK;
 
@@ -173,16 +155,3 @@ static inline int64_t log_time_after(int64_t now_ms, int64_t delay_ms)
 {
     return now_ms > INT64_MAX - delay_ms ? INT64_MAX : now_ms + delay_ms;
 }
-
-#define LOG_START_FILE      "log-start-offset-checkpoint"
-#define LOG_TRUNCATION_FILE "truncation-checkpoint"
-#define LOG_EPOCHS_FILE     "leader-epoch-checkpoint"
-#define LOG_METADATA_FILE   "partition.metadata"
-/* The log was copied from a compacted one. Without this file, a gap before the last batch is taken
- * for damage to its offset. */
-#define LOG_GAPS_FILE "compacted-copy"
-/* The batches' epochs do not ascend, for example because the folder is from another cluster. So
- * they are not compared with LOG_EPOCHS_FILE. */
-#define LOG_MIXED_EPOCHS_FILE "mixed-epochs"
-/* The log may have lost acknowledged records (log_doubt.h). */
-#define LOG_LOSS_FILE "may-lack-records"

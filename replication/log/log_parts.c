@@ -23,6 +23,27 @@ struct log_segments log_segments_from(const struct log *log, int64_t offset)
     return out;
 }
 
+struct segment *log_segment_at(const struct log *log, int64_t offset)
+{
+    return log->segments.items[log_segment_floor(log, offset)];
+}
+
+struct segment *log_segment_after(const struct log *log, const struct segment *seg)
+{
+    size_t next = log_segment_floor(log, seg->base_offset) + 1;
+    return next < log->segments.count ? log->segments.items[next] : NULL;
+}
+
+struct segment *log_active_segment(const struct log *log)
+{
+    return log_active(log);
+}
+
+const struct epochs *log_epochs(const struct log *log)
+{
+    return &log->epochs;
+}
+
 const struct epochs *log_sure_epochs(const struct log *log)
 {
     return log->epochs_unsure ? NULL : &log->epochs;

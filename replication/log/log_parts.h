@@ -1,6 +1,6 @@
 /*
- * The parts of a log: batches, segments, epochs and producers. This is for the modules that decide
- * about a log, partition/ and tier/. They may look at these parts, but do not see struct log.
+ * The parts of a log: batches, segments, epochs and producers. Other folders may look at these
+ * parts, but do not see struct log.
  *
  * Lock: the partition's. What is returned is valid until the log changes.
  */
@@ -38,7 +38,13 @@ struct log_segments {
 };
 /* The segment that has `offset`, or else the first one, and all later ones. */
 struct log_segments log_segments_from(const struct log *log, int64_t offset);
+/* The segment that has `offset`, or else the first one. */
+struct segment *log_segment_at(const struct log *log, int64_t offset);
+/* NULL after the active segment. */
+struct segment *log_segment_after(const struct log *log, const struct segment *seg);
+struct segment *log_active_segment(const struct log *log);
 
+const struct epochs *log_epochs(const struct log *log);
 /* NULL if the batches' epochs do not ascend. They then tell nothing about the log's history. */
 const struct epochs *log_sure_epochs(const struct log *log);
 const struct producers *log_producers(const struct log *log);

@@ -2,8 +2,8 @@
  * the disk. */
 #include <errno.h>
 
-#include "replication/log/cleanup/log_purges.h"
 #include "replication/log/log_internal.h"
+#include "replication/log/log_purges.h"
 
 #define SEARCH_BYTES_MAX  (256 * 1024 * 1024) /* a batch, inflated, when searching by timestamp */
 #define SKIPPED_BYTES_MAX (16 * 1024 * 1024)  /* of which such a search checks the checksums */

@@ -103,7 +103,8 @@ const char *cut_refusal(const struct partition *p, const struct cut *cut)
         return "it would remove records";
     if (row->records == STORE_HAS_THEM && removes && end > p->tier.end_offset)
         return "the store lacks some of the records";
-    if (row->in_isr == NEVER && removes && node_in(p->state.isr, p->state.isr_count, p->node_id))
+    if (row->in_isr == NEVER && removes &&
+        partition_node_in(p->state.isr, p->state.isr_count, p->node_id))
         return "the replica is in the ISR";
     if (row->below_store == NEVER && end_after(cut) < partition_fixed_end(p))
         return "the store has later records";

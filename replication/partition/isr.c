@@ -18,7 +18,7 @@
 
 #include <stdio.h>
 
-bool node_in(const int32_t *nodes, int count, int32_t node_id)
+bool partition_node_in(const int32_t *nodes, int count, int32_t node_id)
 {
     for (int i = 0; i < count; i++) {
         if (nodes[i] == node_id)
@@ -29,7 +29,7 @@ bool node_in(const int32_t *nodes, int count, int32_t node_id)
 
 static bool in_isr(const struct partition *p, int32_t node_id)
 {
-    return node_in(p->state.isr, p->state.isr_count, node_id);
+    return partition_node_in(p->state.isr, p->state.isr_count, node_id);
 }
 
 bool isr_maximal_has(const struct partition *p, int32_t node_id)
@@ -38,7 +38,7 @@ bool isr_maximal_has(const struct partition *p, int32_t node_id)
         return true;
     if (MUTANT(MUTANT_COMMITTED_ISR_ONLY))
         return false;
-    return p->proposed && node_in(p->proposal.isr, p->proposal.isr_count, node_id);
+    return p->proposed && partition_node_in(p->proposal.isr, p->proposal.isr_count, node_id);
 }
 
 /* Whether the controller would refuse this replica as a member of the ISR. It is then not proposed,
@@ -92,7 +92,7 @@ void isr_update(struct partition *p, const struct partition_state *before)
             f->refusals = 0;
         /* A follower that left the ISR does not hold the high watermark back any more, until it
          * has caught up again. */
-        if (node_in(before->isr, before->isr_count, node_id) && !in_isr(p, node_id)) {
+        if (partition_node_in(before->isr, before->isr_count, node_id) && !in_isr(p, node_id)) {
             f->caught_up_ms = FOLLOWER_NEVER;
             f->fetch_ms = FOLLOWER_NEVER;
             f->fetch_leader_end = INT64_MAX;
@@ -111,7 +111,7 @@ struct follower *isr_find_follower(struct partition *p, int32_t node_id)
 
 bool isr_must_start_over(const struct partition *p, const struct follower *f)
 {
-    return follower_lacks_start(p, f) && !isr_maximal_has(p, f->node_id) &&
+    return retention_follower_lacks_start(p, f) && !isr_maximal_has(p, f->node_id) &&
            !partition_is_under_min_isr(p);
 }
 
@@ -184,7 +184,7 @@ bool partition_is_replicated(const struct partition *p)
     for (int i = 0; i < p->state.replicas_count; i++) {
         const struct follower *f = &p->followers[i];
         if (f->node_id != p->node_id && f->end_offset < end &&
-            node_in(p->state.isr, p->state.isr_count, f->node_id))
+            partition_node_in(p->state.isr, p->state.isr_count, f->node_id))
             return false;
     }
     return true;
@@ -193,8 +193,8 @@ bool partition_is_replicated(const struct partition *p)
 /* Whether a member lacks the beginning of the log, and writes can go on without it. */
 static bool is_dispensable(const struct partition *p, const struct follower *f)
 {
-    return follower_lacks_start(p, f) && in_isr(p, f->node_id) && !partition_is_under_min_isr(p) &&
-           !partition_is_at_min_isr(p);
+    return retention_follower_lacks_start(p, f) && in_isr(p, f->node_id) &&
+           !partition_is_under_min_isr(p) && !partition_is_at_min_isr(p);
 }
 
 bool partition_is_settled(const struct partition *p, int64_t now_ms)
@@ -205,7 +205,7 @@ bool partition_is_settled(const struct partition *p, int64_t now_ms)
         const struct follower *f = &p->followers[i];
         if (!in_isr(p, f->node_id) && now_ms - f->fetch_ms <= ISR_JOINING_WAIT_MS)
             return false;
-        if (follower_start_is_unchecked(p, f) || is_dispensable(p, f))
+        if (retention_start_is_unchecked(p, f) || is_dispensable(p, f))
             return false;
     }
     return !p->proposed && !p->state.successor.named && partition_is_replicated(p);

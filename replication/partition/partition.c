@@ -6,8 +6,8 @@
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 #include "proto/records.h"
+#include "replication/log/log_doubt.h"
 #include "replication/log/log_parts.h"
-#include "replication/log/recovery/log_doubt.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_purges.h"
 #include "replication/partition/partition_tier.h"
@@ -336,7 +336,7 @@ enum error_code partition_follower_fetched(struct partition *p, const struct fol
         return ERR_NONE;
 
     f->broker_epoch = fetch->broker_epoch;
-    follower_note_start(f, fetch->log_start_offset);
+    retention_note_start(f, fetch->log_start_offset);
     if (isr_must_start_over(p, f)) {
         f->end_offset = -1;
         f->caught_up_ms = FOLLOWER_NEVER;
@@ -398,13 +398,13 @@ int32_t partition_preferred_replica(const struct partition *p, int64_t offset, c
                                     int near_count)
 {
     const struct follower *best = NULL;
-    if (p->role != PARTITION_LEADER || node_in(near, near_count, p->node_id))
+    if (p->role != PARTITION_LEADER || partition_node_in(near, near_count, p->node_id))
         return p->node_id;
     for (int i = 0; i < p->state.replicas_count; i++) {
         const struct follower *f = &p->followers[i];
-        if (!node_in(near, near_count, f->node_id) ||
-            !node_in(p->state.isr, p->state.isr_count, f->node_id) || f->end_offset < offset ||
-            f->log_start_offset < 0 || f->log_start_offset > offset)
+        if (!partition_node_in(near, near_count, f->node_id) ||
+            !partition_node_in(p->state.isr, p->state.isr_count, f->node_id) ||
+            f->end_offset < offset || f->log_start_offset < 0 || f->log_start_offset > offset)
             continue;
         if (best == NULL || f->end_offset > best->end_offset)
             best = f;
@@ -588,8 +588,9 @@ int64_t partition_low_watermark(const struct partition *p)
     for (int i = 0; i < p->state.replicas_count; i++) {
         const struct follower *f = &p->followers[i];
         /* A proposed member may be in the ISR already, and lead next. */
-        bool counts = all || node_in(p->state.isr, p->state.isr_count, f->node_id) ||
-                      (p->proposed && node_in(p->proposal.isr, p->proposal.isr_count, f->node_id));
+        bool counts =
+            all || partition_node_in(p->state.isr, p->state.isr_count, f->node_id) ||
+            (p->proposed && partition_node_in(p->proposal.isr, p->proposal.isr_count, f->node_id));
         if (f->node_id != p->node_id && counts)
             low = MIN(low, f->log_start_offset);
     }
@@ -601,7 +602,7 @@ int64_t partition_low_watermark(const struct partition *p)
 static bool is_noted_in_sync(struct partition *p, const struct follower_fetch *fetch)
 {
     const struct follower *f = isr_find_follower(p, fetch->replica);
-    return f != NULL && node_in(p->state.isr, p->state.isr_count, f->node_id) &&
+    return f != NULL && partition_node_in(p->state.isr, p->state.isr_count, f->node_id) &&
            f->broker_epoch == fetch->broker_epoch && f->end_offset == fetch->fetch_offset &&
            f->log_start_offset == fetch->log_start_offset;
 }

@@ -353,7 +353,7 @@ struct fetched {
     int64_t from_offset;
 };
 /* Whether the answer tells the follower to remove records, or to begin elsewhere. */
-bool fetched_cuts(const struct fetched *answer);
+bool partition_fetched_cuts(const struct fetched *answer);
 enum error_code partition_fetched(struct partition *p, const struct fetched *answer, int64_t now_ms,
                                   struct partition_effects *fx) MUST_CHECK;
 

@@ -155,7 +155,7 @@ bool partition_compare_takes(struct partition *p, const struct fetched *answer, 
         return false;
     }
     if (answer->error_code != ERR_NONE) {
-        if (fetched_cuts(answer))
+        if (partition_fetched_cuts(answer))
             skip_refused(p, answer);
         else
             *err = answer->error_code;

@@ -3,7 +3,7 @@
 
 #include "proto/base/mutant.h"
 #include "proto/records.h"
-#include "replication/log/recovery/log_doubt.h"
+#include "replication/log/log_doubt.h"
 #include "replication/partition/fetcher.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_purges.h"
@@ -112,7 +112,7 @@ static enum error_code recover_out_of_range(struct partition *p, const struct fe
  * follower outside the ISR may be waiting for it to return. */
 static int64_t gap_end_max(const struct partition *p, const struct fetched *answer)
 {
-    bool tells = node_in(p->state.isr, p->state.isr_count, p->node_id) ||
+    bool tells = partition_node_in(p->state.isr, p->state.isr_count, p->node_id) ||
                  answer->high_watermark > log_end_offset(p->log);
     return tells && !partition_is_mirrored(p) ? answer->high_watermark : INT64_MAX;
 }
@@ -153,7 +153,7 @@ static void take_watermark(struct partition *p, int64_t high_watermark,
     partition_raise_watermark(p, MIN(high_watermark, log_end_offset(p->log)), fx);
 }
 
-bool fetched_cuts(const struct fetched *answer)
+bool partition_fetched_cuts(const struct fetched *answer)
 {
     return answer->error_code == ERR_OFFSET_OUT_OF_RANGE || answer->diverging_epoch >= 0 ||
            answer->error_code == ERR_OFFSET_MOVED_TO_TIERED_STORAGE;

@@ -119,7 +119,7 @@ static inline void partition_raise_watermark(struct partition *p, int64_t offset
     fx->watermark_advanced = true;
 }
 
-bool node_in(const int32_t *nodes, int count, int32_t node_id);
+bool partition_node_in(const int32_t *nodes, int count, int32_t node_id);
 
 /* Removes a follower's records from `offset` on, which the leader does not have. */
 enum error_code follower_cut_back(struct partition *p, enum cut_reason reason, int64_t offset,
@@ -137,10 +137,10 @@ enum error_code tier_follow_tail(struct partition *p, const struct fetched *answ
 
 /* --- partition_retention.c --- */
 
-void follower_note_start(struct follower *f, int64_t log_start_offset);
-bool follower_start_is_unchecked(const struct partition *p, const struct follower *f);
+void retention_note_start(struct follower *f, int64_t log_start_offset);
+bool retention_start_is_unchecked(const struct partition *p, const struct follower *f);
 /* Whether it has deleted records that the leader has, and that retention must keep. */
-bool follower_lacks_start(const struct partition *p, const struct follower *f);
+bool retention_follower_lacks_start(const struct partition *p, const struct follower *f);
 
 /* --- partition_handover.c --- */
 

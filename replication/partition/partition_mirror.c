@@ -53,7 +53,7 @@ static bool awaits_followers(const struct partition *p)
     for (int i = 0; p->mirror.purged_offset > 0 && i < p->state.replicas_count; i++) {
         const struct follower *f = &p->followers[i];
         if (f->node_id != p->node_id && f->end_offset < 0 &&
-            node_in(p->state.isr, p->state.isr_count, f->node_id))
+            partition_node_in(p->state.isr, p->state.isr_count, f->node_id))
             return true;
     }
     return false;

@@ -3,8 +3,8 @@
 
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
-#include "replication/log/cleanup/log_purges.h"
 #include "replication/log/log_parts.h"
+#include "replication/log/log_purges.h"
 #include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_internal.h"
 
@@ -12,7 +12,7 @@ bool partition_may_purge(struct partition *p, int64_t now_ms, int64_t wait_ms)
 {
     bool down = false, copying = p->role == PARTITION_NONE;
     for (int i = 0; i < p->state.replicas_count; i++) {
-        if (node_in(p->state.isr, p->state.isr_count, p->state.replicas[i]))
+        if (partition_node_in(p->state.isr, p->state.isr_count, p->state.replicas[i]))
             continue;
         bool absent = (p->state.absent >> i & 1) != 0;
         down = down || absent;
@@ -88,7 +88,8 @@ enum error_code purges_follow(struct partition *p, const struct fetched *answer,
     enum error_code err = ERR_NONE;
     p->copy.begun = false;
     /* A mirror counts records as purged before it has them. Members of the ISR began anew then. */
-    bool current = is_or_was_mirrored(p) && node_in(p->state.isr, p->state.isr_count, p->node_id);
+    bool current =
+        is_or_was_mirrored(p) && partition_node_in(p->state.isr, p->state.isr_count, p->node_id);
     if (!current && (log_start_offset(p->log) < end || end > answer->log_start_offset)) {
         struct cut cut = {CUT_LEADER_PURGED, .empties = true,
                           .start_offset = answer->log_start_offset};

@@ -40,7 +40,7 @@ void partition_check_starts(struct partition *p, struct age age)
 {
     for (int i = 0; p->role == PARTITION_LEADER && i < p->state.replicas_count; i++) {
         struct follower *f = &p->followers[i];
-        if (!follower_start_is_unchecked(p, f))
+        if (!retention_start_is_unchecked(p, f))
             continue;
         f->checked_start = f->log_start_offset;
         f->deleted_early = age.expires && keeps_below(p, f->log_start_offset, age.ms);
@@ -53,7 +53,7 @@ void partition_check_starts(struct partition *p, struct age age)
     }
 }
 
-void follower_note_start(struct follower *f, int64_t log_start_offset)
+void retention_note_start(struct follower *f, int64_t log_start_offset)
 {
     /* Its first log start may be from a DeleteRecords that only the former leader had. */
     if (f->log_start_offset < 0 || log_start_offset < f->checked_start) {
@@ -63,13 +63,13 @@ void follower_note_start(struct follower *f, int64_t log_start_offset)
     f->log_start_offset = log_start_offset;
 }
 
-bool follower_start_is_unchecked(const struct partition *p, const struct follower *f)
+bool retention_start_is_unchecked(const struct partition *p, const struct follower *f)
 {
     return !partition_is_tiered(p) && /* its start is the metadata's */
            f->log_start_offset > MAX(f->checked_start, log_start_offset(p->log));
 }
 
-bool follower_lacks_start(const struct partition *p, const struct follower *f)
+bool retention_follower_lacks_start(const struct partition *p, const struct follower *f)
 {
     return f->deleted_early && f->log_start_offset > partition_start_offset(p);
 }

@@ -3,9 +3,9 @@
 
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
+#include "replication/log/log_doubt.h"
 #include "replication/log/log_parts.h"
 #include "replication/log/log_tail.h"
-#include "replication/log/recovery/log_doubt.h"
 #include "replication/partition/partition_internal.h"
 
 bool partition_tier_has_records(const struct partition *p)

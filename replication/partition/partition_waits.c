@@ -1,7 +1,7 @@
 /* See partition_waits.h. */
 #include "replication/partition/partition_waits.h"
 
-#include "replication/log/cleanup/log_purges.h"
+#include "replication/log/log_purges.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_tier.h"
 

@@ -170,7 +170,7 @@ static void state_encode(const struct stored_state *s, struct buffer *out)
                                                   .number = s->number,
                                                   .stamp = s->stamp});
     if (s->start_offset >= 0)
-        stored_state_encode(out, s->start_offset, &s->ranges);
+        state_stored_encode(out, s->start_offset, &s->ranges);
 }
 
 /* Snapshots take about a third of what is written, or less. */

@@ -46,7 +46,7 @@ void state_update_encode(struct buffer *out, const struct share_update *update)
         range_put(&w, range);
 }
 
-void stored_state_encode(struct buffer *out, int64_t start_offset, const struct ranges *rs)
+void state_stored_encode(struct buffer *out, int64_t start_offset, const struct ranges *rs)
 {
     struct wire_writer w = {.out = out};
     wire_put_i64(&w, start_offset);

@@ -54,7 +54,7 @@ int state_value_decode(struct slice bytes, struct state_value *out) MUST_CHECK;
 
 void state_update_encode(struct buffer *out, const struct share_update *update);
 /* Encodes a whole state as one update. */
-void stored_state_encode(struct buffer *out, int64_t start_offset, const struct ranges *rs);
+void state_stored_encode(struct buffer *out, int64_t start_offset, const struct ranges *rs);
 
 /* Walks over updates that are well formed. */
 struct state_walk {

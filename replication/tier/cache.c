@@ -10,6 +10,7 @@
 #include "proto/base/map.h"
 #include "proto/base/mutant.h"
 #include "proto/base/thread.h"
+#include "replication/log/files/partition_metadata.h"
 #include "replication/log/log.h"
 
 #define MEMORY_BYTES_MAX (16 << 20)
@@ -422,7 +423,7 @@ struct tier_cache *tier_cache_new(const struct tier_cache_parts *parts)
     cache->counts.failing_since_ms = -1;
     mutex_init(&cache->lock);
     list_init(&cache->idle);
-    int err = log_remove_folder(parts->fs, parts->dir);
+    int err = partition_folder_remove(parts->fs, parts->dir);
     if (err == 0)
         err = parts->fs->make_dir(parts->fs->arg, parts->dir);
     if (err != 0)

@@ -38,7 +38,8 @@ static void txns_load(struct compact_txns *txns, struct slice footer)
     vec_deinit(&aborted);
 }
 
-int object_read(struct job *job, const struct tier_entry *object, struct object_reader *reader)
+int compact_read_object(struct job *job, const struct tier_entry *object,
+                        struct object_reader *reader)
 {
     struct store_call index = {0}, call = {0};
     tier_entry_ask(&job->place, object, &index);
@@ -68,7 +69,7 @@ int object_read(struct job *job, const struct tier_entry *object, struct object_
     return err;
 }
 
-bool object_reader_has_enough(const struct job *job, const struct object_reader *reader)
+bool compact_has_read_enough(const struct job *job, const struct object_reader *reader)
 {
     return reader->bytes >= ROUND_STEP_OBJECTS * job->options->object_bytes ||
            reader->gets >= ROUND_STEP_GETS;
@@ -210,9 +211,9 @@ static int map_step(struct job *job, struct tier_round *round, int64_t *moved_by
     int err = 0;
     round->map_end = MAX(round->map_end, job->head.start_offset);
     while (err == 0 && round->map_end < round->plan_end &&
-           !object_reader_has_enough(job, &m.reader)) {
+           !compact_has_read_enough(job, &m.reader)) {
         if ((err = job_object(job, round->map_end, &object)) == 0)
-            err = object_read(job, &object, &m.reader);
+            err = compact_read_object(job, &object, &m.reader);
         if (err == 0)
             round->map_ms = MIN(object.newest_ms, job->options->age.ms);
     }

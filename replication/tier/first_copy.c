@@ -11,7 +11,7 @@
 
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
-#include "replication/log/cleanup/log_purges.h"
+#include "replication/log/log_purges.h"
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/job_internal.h"
 

@@ -8,7 +8,8 @@
  */
 #pragma once
 
-#include "replication/replicas.h"
+#include "replication/log/cleanup/age_clock.h"
+#include "replication/partition/replica.h"
 #include "replication/tier/index.h"
 
 enum store_op { STORE_PUT, STORE_GET, STORE_LIST, STORE_DELETE, STORE_OPS };

@@ -1,8 +1,8 @@
 /* What the jobs share. Their functions return 0 or -errno. */
 #pragma once
 
+#include "replication/log/log_doubt.h"
 #include "replication/log/log_parts.h"
-#include "replication/log/recovery/log_doubt.h"
 #include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/tier/job.h"
@@ -59,12 +59,12 @@ int upload_run(struct job *job) MUST_CHECK;
 
 /* read_back.c */
 #define READ_BACK_OBJECTS 8
-struct objects_check {
+struct read_back_check_objects {
     struct tier_entry objects[READ_BACK_OBJECTS];
     int count;         /* becomes the number of those before the first bad one */
     int64_t from, end; /* the chunks with these offsets are read, besides all footers */
 };
-int objects_check(struct job *job, struct objects_check *check) MUST_CHECK;
+int read_back_check_objects(struct job *job, struct read_back_check_objects *check) MUST_CHECK;
 /* Notes that the footers of this range, which the head names, were read. */
 void read_back_seen(struct job *job, int64_t from, int64_t end);
 bool read_back_is_due(struct tier_work *work, struct partition *p,

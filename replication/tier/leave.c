@@ -39,7 +39,7 @@ static bool order_copy(struct partition *p)
 {
     struct follower *next = NULL;
     FOR_EACH (f, p->followers, p->state.replicas_count) {
-        if (follower_lacks_start(p, f))
+        if (retention_follower_lacks_start(p, f))
             return false;
         next = f->log_start_offset > p->tier.start_offset ? f : next;
     }

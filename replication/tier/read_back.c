@@ -29,7 +29,7 @@ static int judge(struct job *job, const struct store_call *call, uint32_t crc)
     return -EBADMSG;
 }
 
-static int chunks_check(struct job *job, const struct objects_check *check,
+static int chunks_check(struct job *job, const struct read_back_check_objects *check,
                         const struct tier_entry *object, struct slice footer)
 {
     int err = footer_is_valid(object, footer) ? 0 : -EBADMSG;
@@ -57,7 +57,7 @@ static int chunks_check(struct job *job, const struct objects_check *check,
     return err;
 }
 
-int objects_check(struct job *job, struct objects_check *check)
+int read_back_check_objects(struct job *job, struct read_back_check_objects *check)
 {
     struct store_call footers[READ_BACK_OBJECTS] = {0};
     int err = 0, count = check->count;
@@ -169,7 +169,7 @@ static bool note_lost(struct job *job, const struct tier_entry *lost)
 /* After an error, *bad is what could not be read. */
 static int step_run(struct job *job, struct step step, struct tier_entry *bad)
 {
-    struct objects_check check = {.from = step.from, .end = step.whole ? step.end : 0};
+    struct read_back_check_objects check = {.from = step.from, .end = step.whole ? step.end : 0};
     int64_t offset = step.from;
     int unlisted = 0;
     while (offset < step.end && check.count < READ_BACK_OBJECTS &&
@@ -185,7 +185,7 @@ static int step_run(struct job *job, struct step step, struct tier_entry *bad)
         return 0;
     }
     *job->outcome = (struct tier_outcome){0}; /* the next step meets that page again */
-    int err = objects_check(job, &check);
+    int err = read_back_check_objects(job, &check);
     if (err != 0)
         *bad = check.objects[check.count];
     if (check.count > 0) {

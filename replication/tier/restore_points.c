@@ -59,7 +59,7 @@ static bool key_parse(const char *prefix, const char *key, struct restore_object
     return strcmp(key, again) == 0;
 }
 
-void piece_append(struct buffer *list, const struct piece *p)
+void restore_piece_append(struct buffer *list, const struct piece *p)
 {
     const int64_t numbers[] = {p->start_offset, p->base_offset, p->end_offset, p->position,
                                p->size};
@@ -74,7 +74,7 @@ void piece_append(struct buffer *list, const struct piece *p)
     list->size += PIECE_SIZE;
 }
 
-struct piece piece_at(const uint8_t at[PIECE_SIZE])
+struct piece restore_piece_at(const uint8_t at[PIECE_SIZE])
 {
     struct piece p = {.key.partition = (int32_t)wire_load(at + 16, 4),
                       .leader_epoch = (int32_t)wire_load(at + 20, 4),
@@ -89,8 +89,8 @@ struct piece piece_at(const uint8_t at[PIECE_SIZE])
     return p;
 }
 
-bool piece_covers(const struct restore_object *tail, const struct piece *piece, int64_t index,
-                  int32_t leader_epoch)
+bool restore_piece_covers(const struct restore_object *tail, const struct piece *piece,
+                          int64_t index, int32_t leader_epoch)
 {
     return tail->index >= index && piece->leader_epoch >= leader_epoch && piece->kind != PIECE_PART;
 }
@@ -156,7 +156,7 @@ static int show_list(const struct store_call *call, const struct restore_object 
         return -EBADMSG;
     }
     for (size_t at = 0; at + PIECE_SIZE <= list->size; at += PIECE_SIZE) {
-        struct piece piece = piece_at(list->data + at);
+        struct piece piece = restore_piece_at(list->data + at);
         reader->each(reader->arg, tail, &piece);
     }
     return 0;

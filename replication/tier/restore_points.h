@@ -60,11 +60,11 @@ int64_t restore_points_owner(struct slice store_id);
 int64_t restore_points_keep_own(struct restore_objects *all, int64_t owner);
 void restore_object_key(const char *prefix, const struct restore_object *o,
                         char key[STORE_KEY_SIZE]);
-void piece_append(struct buffer *list, const struct piece *piece);
-struct piece piece_at(const uint8_t at[PIECE_SIZE]);
+void restore_piece_append(struct buffer *list, const struct piece *piece);
+struct piece restore_piece_at(const uint8_t at[PIECE_SIZE]);
 /* Whether the piece shows how far a log must reach for metadata with this index and epoch. */
-bool piece_covers(const struct restore_object *tail, const struct piece *piece, int64_t index,
-                  int32_t leader_epoch);
+bool restore_piece_covers(const struct restore_object *tail, const struct piece *piece,
+                          int64_t index, int32_t leader_epoch);
 /* The tails below this index are not needed for this point, or for later ones. */
 int64_t restore_points_floor(const struct restore_objects *all, const struct restore_object *point);
 

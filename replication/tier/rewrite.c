@@ -114,9 +114,9 @@ static int group_fill(struct group *g, const struct tier_entry *first)
     for (;;) {
         buffer_clear(&g->last);
         g->filter.keep_end_offset = next.end_offset;
-        if ((err = object_read(g->job, &next, &g->reader)) != 0)
+        if ((err = compact_read_object(g->job, &next, &g->reader)) != 0)
             return err;
-        if (next.end_offset >= g->round->map_end || object_reader_has_enough(g->job, &g->reader))
+        if (next.end_offset >= g->round->map_end || compact_has_read_enough(g->job, &g->reader))
             break;
         if ((err = job_object(g->job, next.end_offset, &next)) != 0)
             return err;
@@ -145,7 +145,8 @@ static int object_put(struct group *g, struct tier_entry *entry)
     tier_entry_key(&job->place, entry, call.key);
     int err = job_call(job->hands, STORE_PUT, &call, job->outcome);
     if (err == 0) /* it becomes the only copy */
-        err = objects_check(job, &(struct objects_check){{*entry}, 1, 0, INT64_MAX});
+        err = read_back_check_objects(job,
+                                      &(struct read_back_check_objects){{*entry}, 1, 0, INT64_MAX});
     g->stats.bytes_written = entry->bytes;
     store_call_deinit(&call);
     buffer_deinit(&footer);

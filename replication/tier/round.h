@@ -9,7 +9,7 @@
  */
 #pragma once
 
-#include "replication/log/cleanup/compact_internal.h"
+#include "replication/log/cleanup/compact_filter.h"
 #include "replication/tier/footer.h"
 #include "replication/tier/job_internal.h"
 
@@ -41,9 +41,9 @@ struct object_reader {
 };
 
 /* Returns 0, the first other result of `each`, or -errno. */
-int object_read(struct job *job, const struct tier_entry *object,
-                struct object_reader *reader) MUST_CHECK;
-bool object_reader_has_enough(const struct job *job, const struct object_reader *reader);
+int compact_read_object(struct job *job, const struct tier_entry *object,
+                        struct object_reader *reader) MUST_CHECK;
+bool compact_has_read_enough(const struct job *job, const struct object_reader *reader);
 
 /* rewrite.c: passes the next objects through the filter, and commits one in their place. */
 int rewrite_step(struct job *job, struct tier_round *round, int64_t *moved_bytes) MUST_CHECK;

@@ -175,7 +175,7 @@ int tails_add(struct tails *t, const struct tier_hands *hands, struct replica *r
     piece.kind = !uploads                            ? PIECE_LEFT_OUT
                  : piece.end_offset < high_watermark ? PIECE_PART
                                                      : PIECE_WHOLE;
-    piece_append(&t->list, &piece);
+    restore_piece_append(&t->list, &piece);
     t->object.bytes += piece.size;
     t->object.needs_index = MIN(t->object.needs_index, c->needs.index);
     t->has_news = t->has_news || piece.size > 0 || (!c->is_whole && piece.kind != PIECE_PART);

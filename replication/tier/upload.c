@@ -111,11 +111,11 @@ static int upload_make(struct job *job, struct upload *u, struct plan plan)
 static int upload_send(struct job *job, struct upload *u)
 {
     struct buffer entries = {0};
-    struct objects_check sent = {0};
+    struct read_back_check_objects sent = {0};
     job->hands->call(job->hands->arg, STORE_PUT, u->calls, u->count);
     for (int i = 0; i < u->count && u->calls[i].err == 0; i++)
         sent.objects[sent.count++] = u->objects[i].entry;
-    int err = objects_check(job, &sent), committed = 0;
+    int err = read_back_check_objects(job, &sent), committed = 0;
     if (sent.count < u->count && u->calls[sent.count].err != 0)
         err = job_store_error(&u->calls[sent.count], job->outcome);
     FOR_EACH (object, sent.objects, sent.count)

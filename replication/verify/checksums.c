@@ -5,7 +5,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/comparison.h"
-#include "replication/log/log_internal.h"
+#include "replication/log/log_owner.h"
 #include "replication/verify/newest.h"
 #include "replication/verify/walk.h"
 
@@ -185,18 +185,19 @@ static enum error_code hold(struct replica *r, struct job *job, int8_t step) HOL
     struct log *log = partition_log(r->partition);
     int64_t size_bytes = log_size_bytes(log);
     if (step == COMPARISON_RELEASE) {
-        log->compared_until_ms = 0;
+        log_pause_compaction(log, 0);
         return ERR_NONE;
     }
     if (job != NULL && step == COMPARISON_SURVEY) {
-        job->swaps = log->swaps;
+        job->swaps = log_swaps(log);
         job->size_bytes = size_bytes;
     }
-    if (job == NULL ? step == COMPARISON_SUM : job->swaps != log->swaps)
+    if (job == NULL ? step == COMPARISON_SUM : job->swaps != log_swaps(log))
         return ERR_FETCH_SESSION_ID_NOT_FOUND;
     if (job == NULL || size_bytes > 2 * job->size_bytes + GROWTH_BYTES)
         return ERR_THROTTLING_QUOTA_EXCEEDED;
-    log->compared_until_ms = job->until_ms = clock_monotonic_ms() + FORGET_MS;
+    job->until_ms = clock_monotonic_ms() + FORGET_MS;
+    log_pause_compaction(log, job->until_ms);
     return ERR_NONE;
 }
 
@@ -212,8 +213,9 @@ static enum error_code describe(struct replica *r, struct job *job,
         struct log *log = partition_log(r->partition);
         int64_t committed = partition_high_watermark(r->partition);
         out->leader_epoch = partition_leader_epoch(r->partition);
-        out->compacted = log->config.compact_enabled || log->cleaned_offset > log->start_offset;
-        out->start = log->start_offset;
+        out->compacted =
+            log_config_of(log)->compact_enabled || log_cleaned_offset(log) > log_start_offset(log);
+        out->start = log_start_offset(log);
         out->end = in->newest ? log_last_stable_offset(log, committed) : committed;
         err = in->newest ? hold(r, job, in->step) : ERR_NONE;
     }

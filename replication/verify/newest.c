@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "replication/log/cleanup/compact_internal.h"
+#include "replication/log/cleanup/compact_filter.h"
 
 /* A key has a record and one and a half slots. */
 #define KEY_BYTES (sizeof(struct newest_record) + sizeof(struct offset_map_slot) * 3 / 2)

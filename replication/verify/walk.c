@@ -3,8 +3,8 @@
 
 #include <errno.h>
 
-#include "replication/log/log_internal.h"
-#include "replication/upkeep/mending.h"
+#include "replication/log/log_parts.h"
+#include "replication/replicas/mending.h"
 
 #define CHANGED ERR_FETCH_SESSION_ID_NOT_FOUND
 
@@ -24,7 +24,7 @@ static void enter(struct walk *w, const struct log *log, struct segment *seg)
     segment_ref(seg);
     segment_unref(w->segment);
     w->segment = seg;
-    w->truncations = log->truncations;
+    w->truncations = log_truncations(log);
     w->reading.position = found ? position : 0;
     w->reading.expected_offset = found ? h.base_offset : seg->base_offset;
 }
@@ -33,11 +33,11 @@ static enum error_code place_find(struct walk *w, struct log *log, struct place 
 {
     if (log == NULL)
         return ERR_KAFKA_STORAGE_ERROR;
-    if (w->offset < log->start_offset)
+    if (w->offset < log_start_offset(log))
         return ERR_OFFSET_OUT_OF_RANGE;
-    for (size_t i = log_segment_floor(log, w->offset); i < log->segments.count; i++) {
-        struct segment *seg = log->segments.items[i];
-        bool stays = seg == w->segment && log->truncations == w->truncations;
+    for (struct segment *seg = log_segment_at(log, w->offset); seg != NULL;
+         seg = log_segment_after(log, seg)) {
+        bool stays = seg == w->segment && log_truncations(log) == w->truncations;
         if (seg->end_offset <= w->offset || (stays ? w->reading.position : 0) >= seg->size)
             continue;
         int err = segment_pin(seg);
@@ -46,7 +46,7 @@ static enum error_code place_find(struct walk *w, struct log *log, struct place 
         if (!stays)
             enter(w, log, seg);
         scrub_begin(&w->reading, log, seg);
-        *out = (struct place){seg, seg->size, i + 1 < log->segments.count};
+        *out = (struct place){seg, seg->size, seg != log_active_segment(log)};
         break;
     }
     return ERR_NONE;
@@ -80,13 +80,14 @@ static enum error_code note_aborted(struct walk *w, const struct log *log)
     int64_t end = w->reading.expected_offset;
     if (log == NULL)
         return ERR_KAFKA_STORAGE_ERROR;
-    if (w->offset < log->start_offset)
+    if (w->offset < log_start_offset(log))
         return ERR_OFFSET_OUT_OF_RANGE;
-    if (log->truncations != w->truncations)
+    if (log_truncations(log) != w->truncations)
         return CHANGED;
     vec_clear(&w->aborted);
-    for (size_t i = log_segment_floor(log, w->offset); i < log->segments.count; i++) {
-        const struct txn_index *ix = &log->segments.items[i]->txns;
+    for (struct segment *seg = log_segment_at(log, w->offset); seg != NULL;
+         seg = log_segment_after(log, seg)) {
+        const struct txn_index *ix = &seg->txns;
         FOR_EACH (txn, ix->entries.items, (ptrdiff_t)ix->entries.count) {
             if (txn->last_offset >= w->markers_below)
                 return ERR_NONE;

@@ -5,7 +5,7 @@
  */
 #pragma once
 
-#include "replication/replicas_internal.h"
+#include "replication/replicas/replicas_internal.h"
 
 struct walk {
     int64_t offset; /* everything below it was visited; with ERR_CORRUPT_MESSAGE, the batch */

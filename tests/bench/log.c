@@ -19,7 +19,7 @@
 #include "proto/validate.h"
 #include "replication/log/cleanup/compact.h"
 #include "replication/log/log_internal.h"
-#include "replication/replicas.h"
+#include "replication/replicas/replicas.h"
 
 #define MIB           (1024 * 1024)
 #define ROUNDS        5

@@ -14,7 +14,7 @@
 #include "proto/wire.h"
 #include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_internal.h"
-#include "replication/replicas_internal.h"
+#include "replication/replicas/replicas_internal.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/sim/disk.h"
 

@@ -172,7 +172,7 @@ static void generate_key(struct rng *rng, struct buffer *out)
 static void keep_piece(void *arg, const struct restore_object *tail, const struct piece *piece)
 {
     (void)tail;
-    piece_append(arg, piece);
+    restore_piece_append(arg, piece);
 }
 
 static void read_pieces(struct slice bytes)
@@ -191,7 +191,7 @@ static void read_pieces(struct slice bytes)
 static void generate_pieces(struct rng *rng, struct buffer *out)
 {
     for (uint64_t left = rng_below(rng, 4); left > 0; left--)
-        piece_append(out, &(struct piece){.end_offset = (int64_t)left, .size = 100});
+        restore_piece_append(out, &(struct piece){.end_offset = (int64_t)left, .size = 100});
 }
 
 /* --- XML --- */

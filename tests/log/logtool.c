@@ -21,7 +21,7 @@
 #include "proto/base/rng.h"
 #include "replication/log/cleanup/compact.h"
 #include "replication/log/log_internal.h"
-#include "replication/replicas.h"
+#include "replication/replicas/replicas.h"
 
 #define BATCHES         400
 #define PRODUCERS       6

@@ -12,7 +12,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "replication/log/log_internal.h"
-#include "replication/replicas.h"
+#include "replication/replicas/replicas.h"
 
 #define PARTITIONS      20000
 #define DESCRIPTORS     4096

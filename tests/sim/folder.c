@@ -7,11 +7,12 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/rng.h"
-#include "replication/journal/writer.h"
-#include "replication/recovering.h"
-#include "replication/replicas_internal.h"
-#include "replication/strays.h"
-#include "replication/upkeep/scrub.h"
+#include "replication/log/log_internal.h"
+#include "replication/replicas/recovering.h"
+#include "replication/replicas/replicas_internal.h"
+#include "replication/replicas/strays.h"
+#include "replication/replicas/writer.h"
+#include "replication/scrub/scrub.h"
 
 #define OPEN_FILES_MAX 1000
 
@@ -281,5 +282,5 @@ void folder_note_clean(struct folder *f, int64_t broker_epoch)
 {
     replicas_set_broker_epoch(f->replicas, broker_epoch);
     checkpoints_write(f->replicas);
-    clean_markers_write(f->replicas);
+    checkpoints_mark_clean(f->replicas);
 }

@@ -37,7 +37,7 @@ struct folder_replica {
 bool folder_has(const struct folder *f, const struct folder_replica *which);
 /* Sets the folders of all other topics aside. */
 void folder_sort_out(struct folder *f, struct uuid topic_id);
-/* These call their namesakes in replication/recovering.h. */
+/* These call their namesakes in replication/replicas/recovering.h. */
 void folder_expect(struct folder *f, const struct folder_replica *which, bool lost);
 bool folder_misses_any(struct folder *f);
 void folder_report(struct folder *f, struct uuid topic_id, int32_t index, struct log_report *out);

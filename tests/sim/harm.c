@@ -8,6 +8,7 @@
 #include "proto/base/buffer.h"
 #include "proto/base/vec.h"
 #include "proto/records.h"
+#include "replication/log/files/partition_metadata.h"
 #include "replication/log/log.h"
 #include "tests/sim/folder.h"
 
@@ -156,7 +157,7 @@ static const char *lose_first_segment(struct victim *v)
 
 static const char *lose_folder(struct victim *v)
 {
-    CHECK(log_remove_folder(v->fs, v->path) == 0);
+    CHECK(partition_folder_remove(v->fs, v->path) == 0);
     return "its folder";
 }
 

@@ -154,7 +154,7 @@ static void peer_step(struct sim *s, int n, int leader)
 static void part_take(struct sim *s, struct replica *r, struct fetcher *f, struct message *part)
 {
     struct fetcher_key key = {.index = r->index};
-    bool cuts = fetched_cuts(&part->fetched);
+    bool cuts = partition_fetched_cuts(&part->fetched);
     if (cuts && !fetcher_may_cut(f, &key))
         return;
     struct fetcher_result result = {fetch_append(s, r, part), false, part->end.offset};
@@ -209,7 +209,7 @@ static void answer_take(struct sim *s, int n, struct message *m)
 static bool any_cuts(const struct message *m)
 {
     FOR_EACH (part, m->parts, PARTITIONS_MAX)
-        if (*part != NULL && fetched_cuts(&(*part)->fetched))
+        if (*part != NULL && partition_fetched_cuts(&(*part)->fetched))
             return true;
     return false;
 }
@@ -243,7 +243,7 @@ static bool part_read(struct sim *s, struct replica *r, struct session *session,
     m.fetch.pauses = streams && !sender_may_send(&session->sender, sent);
     struct message *part = answer->parts[r->index] =
         fetch_answer(s, r, &m, sent->streams ? sent : NULL, proves);
-    bool fails = part->fetched.error_code != ERR_NONE || fetched_cuts(&part->fetched);
+    bool fails = part->fetched.error_code != ERR_NONE || partition_fetched_cuts(&part->fetched);
     if (!fails && part->bytes.size > 0)
         sender_sent(&session->sender, sent, (int64_t)part->bytes.size, part->end);
     session->needed += fails || (part->bytes.size > 0 && !sent->streams);

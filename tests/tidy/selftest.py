@@ -24,7 +24,7 @@ CLEAN = {
     "coord/quorum_internal.h": "/* Quorum, inside. */\n#pragma once\n#include <raft.h>\n",
     "replication/README.md": "# replication\n",
     "replication/log/README.md": "# log\n",
-    "replication/log.h": "/* Log. */\n#pragma once\n\n#include \"proto/wire.h\"\n",
+    "replication/log/log.h": "/* Log. */\n#pragma once\n\n#include \"proto/wire.h\"\n",
     "replication/partition/README.md": "# partition\n",
     "replication/partition/isr.c": "/* Pure. */\n#include \"proto/wire.h\"\n",
     "replication/log/files/fs.c": "/* Files. */\n"
@@ -36,7 +36,7 @@ CLEAN = {
     "broker/core/README.md": "# core\n",
     "broker/core/net/net.h": "/* Threads. */\n#pragma once\n",
     "broker/node.c": "/* A node; it never calls malloc() or strcpy(). */\n"
-                     "#include \"coord/quorum.h\"\n#include \"replication/log.h\"\n\n"
+                     "#include \"coord/quorum.h\"\n#include \"replication/log/log.h\"\n\n"
                      "static const char *const TEXT = \"system(1), // no comment\";\n",
     "tests/README.md": "# tests\n",
     "tests/run": "#!/usr/bin/env bash\nset -e\necho \"$1\"\n",
@@ -66,10 +66,9 @@ RELEASE = "https://" "github.com/cowsql/raft/archive/v1.tar.gz"
 QUOTES = '"' * 3
 CASES = [ # check, findings, files
     ("includes", 1, {"proto/a.c": c('#include "broker/node.h"')}),
-    ("includes", 1, {"coord/a.c": c('#include "replication/log.h"')}),
+    ("includes", 1, {"coord/a.c": c('#include "replication/log/log.h"')}),
     ("includes", 1, {"replication/a.c": c('#include "coord/quorum.h"')}),
     ("includes", 1, {"coord/a.c": c('#include "broker/node.h"')}),
-    ("includes", 1, {"replication/log/a.c": c('#include "replication/log.h"')}),
     ("includes", 1, {"broker/core/requests/a.c": c('#include "broker/node.h"')}),
     ("includes", 0, {"broker/handlers/a.c": c('#include "broker/node.h"')}),
     ("includes", 1, {"broker/core/net/a.c": c('#include "broker/core/requests/request.h"')}),
@@ -82,8 +81,6 @@ CASES = [ # check, findings, files
     ("includes", 0, {"cli/a.c": c('#include "broker/core/net/tls_revoked.h"')}),
     ("includes", 1, {"broker/node.c": c('#include "cli/cli.h"')}),
     ("includes", 0, {"cli/node/a.c": c('#include "broker/node.h"'), "broker/node.h": c("")}),
-    ("includes", 1, {"replication/partition/a.c": c('#include "replication/b.h"'),
-                     "replication/b.h": c("")}),
     ("includes", 1, {"proto/a.c": c('#include "proto/text/b.h"'), "proto/text/b.h": c("")}),
     ("includes", 1, {"proto/a.c": c('#include "wire.h"')}),
     ("includes", 1, {"proto/a.c": c('#include "proto/gone.h"')}),
@@ -95,6 +92,19 @@ CASES = [ # check, findings, files
      {"proto/a.c": c("struct s {\n    atomic_int i;\n};\nint f(void) { return a[s->i]; }")}),
     ("includes", 1, {"broker/core/requests/a.c": c('#include "broker/features/new/a.h"'),
                      "broker/features/new/a.h": c('#include "broker/core/net/net.h"')}),
+    *(("rooms", findings, {f"replication/{path}": c(f'#include "replication/{name}"')})
+      for findings, path, name in (
+          (1, "a.c", "log/log.h"), (1, "log/files/a.c", "log/log.h"),
+          (1, "tier/a.c", "replicas/b.h"), (0, "replicas/a.c", "tier/b.h"),
+          (1, "replicas/a.c", "log/log_internal.h"), (1, "log/a.h", "log/log_internal.h"),
+          (1, "tier/a.c", "log/cleanup/compact_internal.h"),
+          (0, "log/cleanup/a_internal.h", "log/log_internal.h"))),
+    *(("exported_names", findings, {path: c(f"{head}(void)\n{{\n}}")})
+      for findings, path, head in (
+          (1, "coord/apply.c", "int refuse"), (0, "coord/apply.c", "static int refuse"),
+          (0, "cli/say.c", "void say"), (1, "replication/tier/job.c", "char *piece_at"),
+          (0, "replication/tier/job.c", "int tier_run"))),
+    ("exported_names", 1, {"proto/a.h": c("struct places {"), "cli/b.h": c("enum places {")}),
     ("cuts", 1, {"replication/a.c": c("int e = log_truncate(log, 0, 0);")}),
     ("cuts", 0, {"replication/partition/cut.c": c("int e = log_truncate(log, 0, 0);")}),
     ("subsystems", 1, {"broker/node.c": c('#include "broker/features/new/a.h"')}),

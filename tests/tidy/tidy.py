@@ -36,8 +36,6 @@ MAY_INCLUDE = {
 }
 # What runs on a node, or on its files, may include the server.
 ON_A_NODE = re.compile(r"cli/(main\.c|node/)")
-# These decide about a log, and leave its fields to replication/log/.
-LOG_DECIDERS = ("replication/partition/", "replication/tier/")
 # Single headers that a folder may include as well: the client reads the same kinds of files and
 # ACLs as the server.
 ALSO = {"cli": {"broker/core/access/client_settings.h", "broker/core/access/sasl/jaas_file.h",
@@ -55,11 +53,13 @@ ROOM_MAY_INCLUDE = {
     "coord/groups": {"coord/image", "coord/metadata"},
     "coord/quorum": {"coord/image", "coord/database", "coord/metadata"},
     "coord/controller": {"coord/image", "coord/metadata", "coord/quorum"},
-    "replication/log": set(),
-    "replication/partition": {"replication/log"},
     "proto/base": set(),
     "proto": {"proto/base"},
 }
+# Every folder of replication/. Each may include those before it, so no two include each other.
+REPLICATION_ROOMS = [f"replication/{room}" for room in (
+    "log/files", "log/segments", "log", "log/cleanup", "log/recovery", "partition", "queues",
+    "disk", "journal", "scrub", "tier", "replicas", "replicas/reads", "verify", "copy")]
 # Subfolders of broker/: each may include those before it, and BROKER_SHARED. Only handlers and the
 # files in broker/ itself know the whole node. "features" stands for those that are not named.
 BROKER_ROOMS = (
@@ -84,7 +84,7 @@ GENERATED = {"proto/messages.h"}
 SOURCE_FOLDERS = ("proto", "replication", "coord", "broker", "cli")
 
 # Modules that get time, I/O and threads from their caller, so that the simulator controls them.
-PURE = re.compile(r"(replication/(partition/\w+|queues/\w+|waiters)|coord/groups/[\w/]+|"
+PURE = re.compile(r"(replication/(partition/\w+|queues/\w+|replicas/waiters)|coord/groups/[\w/]+|"
                   r"proto/(client|formats)/[\w/]+|"
                   r"coord/(controller/controller|metadata/(placement|slots|elect|txn\w*)))\.c$")
 
@@ -225,8 +225,44 @@ def includes(tree):
                     yield path, number, f'"{name}" is no file of this tree'
             if top in SOURCE_FOLDERS and name.endswith("_internal.h") and first != top:
                 yield path, number, f'"{name}" is for {first}/ alone'
-            if name == "replication/log/log_internal.h" and path.startswith(LOG_DECIDERS):
-                yield path, number, f'"{name}" is closed to this folder; use log_parts.h'
+
+
+@check
+def rooms(tree):
+    """The folders of replication/ have an order, and the log keeps its inner headers to itself."""
+    rank = {room: at for at, room in enumerate(REPLICATION_ROOMS)}
+    for path in tree.c_files("replication"):
+        room = os.path.dirname(path)
+        if room not in rank:
+            yield path, 1, f"{room}/ is not in REPLICATION_ROOMS"
+            continue
+        # Any other header of the log would pass an inner one on to those that include it.
+        inner = path.startswith("replication/log/") and path.endswith((".c", "_internal.h"))
+        for number, line in tree.lines(path):
+            for name in re.findall(r'^#include "(replication/.*)"', line):
+                if rank.get(os.path.dirname(name), 0) > rank[room]:
+                    yield path, number, f"{room}/ may not include {name}"
+                if re.match(r"replication/log/.*_internal\.h", name) and not inner:
+                    yield path, number, f'"{name}" is closed; use log_parts.h or log_owner.h'
+
+
+@check
+def exported_names(tree):
+    """Exported names say where they are from: see README.md."""
+    exported = re.compile(r"(?m)^(?!static)[a-z][\w ]*[ *](\w+)\([^;{]*\)\n\{")
+    homes = {}
+    for path in tree.c_files(*SOURCE_FOLDERS):
+        code = blank_c(tree.text(path))
+        modules = tuple(word.rstrip("s") for word in re.split(r"[/_]", path[:-2])[1:])
+        for found in exported.finditer(code):
+            strict = path.startswith("replication/") or "_" not in found[1]
+            if strict and not found[1].startswith(modules):
+                yield (path, code.count("\n", 0, found.start()) + 1,
+                       f"{found[1]}() does not begin with the name of its file or folder")
+        for found in re.finditer(r"(?m)^(?:struct|union|enum) (\w+) \{", code):
+            if path.endswith(".h") and homes.setdefault(found[1], path) != path:
+                yield (path, code.count("\n", 0, found.start()) + 1,
+                       f"{homes[found[1]]} has a type {found[1]}, too")
 
 
 @check

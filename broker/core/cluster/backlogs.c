@@ -4,7 +4,7 @@
 #include "coord/image/demotion.h"
 #include "proto/base/clock.h"
 #include "replication/partition/partition_backlog.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 static enum error_code measure(void *arg, struct partition *p)
 {

@@ -3,7 +3,7 @@
 
 #include "coord/controller/reach.h"
 #include "coord/image/image.h"
-#include "replication/replicas.h"
+#include "replication/replicas/replicas.h"
 
 /* Adds one for each replica in reserve (coord/image/demotion.h) of the partitions that `self`
  * leads. Any thread. */

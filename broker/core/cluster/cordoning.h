@@ -7,7 +7,7 @@
 
 #include "broker/core/config/config.h"
 #include "coord/quorum/quorum.h"
-#include "replication/replicas.h"
+#include "replication/replicas/replicas.h"
 
 struct cordoning {
     const struct config *config;

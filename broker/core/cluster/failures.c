@@ -11,7 +11,7 @@
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
 #include "proto/base/map.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 #define REPORTS_FREE 3     /* reports of one replica that are sent without a pause */
 #define PAUSE_MIN_MS 1000  /* the first pause; each further report doubles it */

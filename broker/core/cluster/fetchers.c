@@ -9,9 +9,9 @@
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
-#include "replication/purges.h"
-#include "replication/reads.h"
-#include "replication/upkeep/repair.h"
+#include "replication/replicas/purges.h"
+#include "replication/replicas/reads/reads.h"
+#include "replication/scrub/repair.h"
 
 #define FETCH_VERSION   17 /* the first version with topic ids and the replica's epoch */
 #define BACKOFF_MS      50
@@ -150,7 +150,7 @@ static void partition_take(struct lane *p, const struct fetcher_key *key, struct
     struct fetcher_result result = {.next_offset = r->stream.next_offset};
     replica_throttle_follower_got(p->fetchers->parts.throttle, key->topic_id, key->index,
                                   answer.records.size);
-    bool cuts = fetched_cuts(&answer) || replica_may_be_cut(replica, &answer, purges);
+    bool cuts = partition_fetched_cuts(&answer) || replica_may_be_cut(replica, &answer, purges);
     if (!cuts) {
         result.err =
             replica_fetched(p->fetchers->parts.replicas, replica, &answer, &result.flushing);

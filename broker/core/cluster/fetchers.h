@@ -9,7 +9,7 @@
 #include "broker/core/cluster/replica_throttle.h"
 #include "broker/core/cluster/suspects.h"
 #include "broker/self.h"
-#include "replication/replicas.h"
+#include "replication/replicas/replicas.h"
 
 struct fetchers;
 

@@ -6,7 +6,7 @@
 #pragma once
 
 #include "broker/core/config/config.h"
-#include "replication/replicas.h"
+#include "replication/replicas/replicas.h"
 
 struct image;
 

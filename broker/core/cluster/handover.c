@@ -7,7 +7,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "replication/partition/partition_handover.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 #define LOOK_US 1000
 

@@ -8,7 +8,7 @@
 
 #include "broker/self.h"
 #include "coord/image/image.h"
-#include "replication/replicas.h"
+#include "replication/replicas/replicas.h"
 
 /* Returns true if another broker can take over. `img` may be NULL. */
 bool handover_has_successor(const struct image *img, int32_t node_id);

@@ -8,7 +8,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/mutant_world.h"
-#include "replication/folder_health.h"
+#include "replication/replicas/folder_health.h"
 
 #define PROBE_MS 200
 

@@ -6,8 +6,8 @@
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
 #include "proto/base/map.h"
-#include "replication/strays.h"
-#include "replication/upkeep/shelf.h"
+#include "replication/replicas/shelf.h"
+#include "replication/replicas/strays.h"
 
 struct key {
     struct uuid topic_id;

@@ -8,8 +8,8 @@
 #include "coord/quorum/quorum.h"
 #include "proto/base/clock.h"
 #include "proto/base/map.h"
-#include "replication/reads.h"
-#include "replication/recovering.h"
+#include "replication/replicas/reads/reads.h"
+#include "replication/replicas/recovering.h"
 
 #define LOGS_A_COMMAND 2000
 #define PAUSE_MS       500 /* after a command that was not applied */

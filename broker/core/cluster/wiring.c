@@ -27,8 +27,8 @@
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
 #include "proto/base/mutant_world.h"
-#include "replication/recovering.h"
-#include "replication/upkeep/shelf.h"
+#include "replication/replicas/recovering.h"
+#include "replication/replicas/shelf.h"
 
 /* Topics with a replica that could not be created or opened, because the name of its folder was
  * still in use or the disk was full. They are applied again after a pause, which is doubled each

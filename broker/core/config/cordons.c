@@ -5,7 +5,7 @@
 
 #include "coord/image/cordon.h"
 #include "proto/base/buffer.h"
-#include "replication/replicas.h"
+#include "replication/replicas/replicas.h"
 
 int cordons_check(const struct config *c)
 {

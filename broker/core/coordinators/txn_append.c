@@ -7,7 +7,7 @@
 #include "coord/metadata/command.h"
 #include "proto/base/clock.h"
 #include "proto/base/vec.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 #define VERSION_ABORTABLE 11 /* the first version with TRANSACTION_ABORTABLE */
 #define VERSION_ADDS      12 /* the first version for transactions version 2 */

@@ -13,8 +13,8 @@
 #include "coord/quorum/quorum.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
-#include "replication/reads.h"
-#include "replication/watch.h"
+#include "replication/replicas/reads/reads.h"
+#include "replication/replicas/watch.h"
 
 #define BUSY_THROTTLE_MS_MAX 1000         /* the limit for the request quota, as in Apache Kafka */
 #define ANSWER_BYTES_MAX     (256u << 20) /* enough for the settings of 25,000 topics */

@@ -20,7 +20,7 @@
 #include "proto/errors.h"
 #include "proto/frame.h"
 #include "proto/messages.h"
-#include "replication/replicas.h"
+#include "replication/replicas/replicas.h"
 
 struct node;
 struct principal;
@@ -131,7 +131,7 @@ void request_await_low_watermark(struct request *req, struct replica *r, int64_t
  * WAIT_APPENDED_DATA. */
 void request_await_data(struct request *req, struct replica *r, enum waiter_kind kind,
                         int64_t offset) ON(NET);
-/* Parks the request until a watch of a fetch session fires (replication/watch.h). */
+/* Parks the request until a watch of a fetch session fires (replication/replicas/watch.h). */
 void request_await_watcher(struct request *req, struct watcher *watcher) ON(NET);
 
 /* Frees the frame's memory. Call it before a wait for other nodes: their requests may be what ends

@@ -17,7 +17,7 @@
 #include "replication/copy/checksums.h"
 #include "replication/copy/live_dir.h"
 #include "replication/copy/noted_ends.h"
-#include "replication/replicas.h"
+#include "replication/replicas/replicas.h"
 
 struct backup {
     const char *dir, *earlier;

@@ -12,8 +12,8 @@
  * A marker of older software does not name its transaction, so only times can tell. A wrong cut
  * loses all later records. So the marker counts as later only if every witness says so.
  */
-static bool seems_later(const struct cut *cut, const struct txn *t, const struct batch_header *h,
-                        int64_t written_ms)
+static bool seems_later(const struct backup_cut *cut, const struct txn *t,
+                        const struct batch_header *h, int64_t written_ms)
 {
     int64_t taken_ms = cut->metadata->taken_ms;
     if (h->base_offset < cut->end_before)
@@ -26,8 +26,8 @@ static bool seems_later(const struct cut *cut, const struct txn *t, const struct
 }
 
 /* Whether a batch of a transaction was written after the metadata was taken. */
-static bool is_later(const struct cut *cut, const struct txn *t, const struct batch_header *h,
-                     int64_t written_ms)
+static bool is_later(const struct backup_cut *cut, const struct txn *t,
+                     const struct batch_header *h, int64_t written_ms)
 {
     /* Ids of other ranges came through a mirror. */
     int64_t next = cut->metadata->next_producer_id;
@@ -65,7 +65,7 @@ int64_t cut_looks_back_to_ms(const struct txn *t, const struct backup_log *log)
                : INT64_MAX;
 }
 
-void cut_see_earlier(struct cut *cut, const struct batch_header *h)
+void cut_see_earlier(struct backup_cut *cut, const struct batch_header *h)
 {
     const struct txn *t =
         batch_is_control(h) ? map_find(&cut->metadata->txns, MAP_KEY(h->producer_id)) : NULL;
@@ -76,7 +76,8 @@ void cut_see_earlier(struct cut *cut, const struct batch_header *h)
         map_put(&cut->ended, MAP_KEY(h->producer_id), cut);
 }
 
-static void see_transactional(struct cut *cut, const struct batch_header *h, int64_t written_ms)
+static void see_transactional(struct backup_cut *cut, const struct batch_header *h,
+                              int64_t written_ms)
 {
     const struct txn *t = map_find(&cut->metadata->txns, MAP_KEY(h->producer_id));
     /* Compacted records stay, because the older values of their keys are gone. */
@@ -99,7 +100,7 @@ static void see_transactional(struct cut *cut, const struct batch_header *h, int
 /* The producers of a mirror's source are not those of the metadata, even with the same id. A
  * failover ends their open transactions in its own epoch, before anything else is written. Their
  * records may be before the log's first batch. Returns false for any other batch. */
-static bool see_mirrored(struct cut *cut, const struct batch_header *h)
+static bool see_mirrored(struct backup_cut *cut, const struct batch_header *h)
 {
     void *of_source = &cut->unknown;
     bool ends =
@@ -120,7 +121,8 @@ bool cut_is_of_queues(const struct backup_log *log)
 }
 
 /* end_before is exact if the metadata's node has this log, except in backups of older versions. */
-static bool is_surely_older(const struct cut *cut, const struct batch_header *h, int64_t written_ms)
+static bool is_surely_older(const struct backup_cut *cut, const struct batch_header *h,
+                            int64_t written_ms)
 {
     int64_t taken_ms = cut->metadata->taken_ms;
     if (batch_next_offset(h) <= cut->end_before)
@@ -130,7 +132,7 @@ static bool is_surely_older(const struct cut *cut, const struct batch_header *h,
     return cut->end_before == 0 && h->max_timestamp < taken_ms - CLOCKS_APART_MS;
 }
 
-void cut_see(struct cut *cut, const struct batch_header *h, int64_t written_ms)
+void cut_see(struct backup_cut *cut, const struct batch_header *h, int64_t written_ms)
 {
     if (cut->seen_bytes == 0)
         cut->end_offset = h->base_offset;
@@ -146,7 +148,7 @@ void cut_see(struct cut *cut, const struct batch_header *h, int64_t written_ms)
     }
 }
 
-bool cut_loses_keys(const struct cut *cut, const struct log_copied *copied)
+bool cut_loses_keys(const struct backup_cut *cut, const struct log_copied *copied)
 {
     /* The checkpoint shows a round of compaction only after the round has ended. A round may use
      * all closed segments. */
@@ -156,7 +158,7 @@ bool cut_loses_keys(const struct cut *cut, const struct log_copied *copied)
     return cut->bytes < cut->seen_bytes && cut->end_offset < used_end;
 }
 
-void cut_deinit(struct cut *cut)
+void cut_deinit(struct backup_cut *cut)
 {
     map_deinit(&cut->unknown);
     map_deinit(&cut->ended);

@@ -16,7 +16,7 @@
 #include "replication/copy/log_copy.h"
 
 /* The caller sets the first four fields and zeroes the others. */
-struct cut {
+struct backup_cut {
     const struct backup_file *metadata;
     const struct backup_log *log;
     int64_t end_before; /* records below it are older than the metadata */
@@ -31,13 +31,13 @@ struct cut {
 
 bool cut_is_of_queues(const struct backup_log *log);
 /* Call this for each batch of the log, in order. written_ms is the time of its file. */
-void cut_see(struct cut *cut, const struct batch_header *h, int64_t written_ms);
+void cut_see(struct backup_cut *cut, const struct batch_header *h, int64_t written_ms);
 /* The marker of an ending transaction may be before the log's first batch. The first function says
  * from which timestamp on to look for it; INT64_MAX: it does not matter. Show those batches to the
  * second one, before cut_see(). */
 int64_t cut_looks_back_to_ms(const struct txn *t, const struct backup_log *log);
-void cut_see_earlier(struct cut *cut, const struct batch_header *h);
+void cut_see_earlier(struct backup_cut *cut, const struct batch_header *h);
 /* Whether compaction may have removed older values in favor of records that the cut removes. Those
  * keys would have no value left. */
-bool cut_loses_keys(const struct cut *cut, const struct log_copied *copied);
-void cut_deinit(struct cut *cut);
+bool cut_loses_keys(const struct backup_cut *cut, const struct log_copied *copied);
+void cut_deinit(struct backup_cut *cut);

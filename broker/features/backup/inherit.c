@@ -68,7 +68,7 @@ static void tail_see(struct inheriting *k, const struct restore_object *tail,
     if (crc32c(0, list, (size_t)tail->list_size) != tail->list_crc)
         return;
     for (int64_t at = 0; at + PIECE_SIZE <= tail->list_size; at += PIECE_SIZE) {
-        struct manifest_piece p = {tail->needs_index, piece_at(list + at)};
+        struct manifest_piece p = {tail->needs_index, restore_piece_at(list + at)};
         int64_t link = manifest_link(&p);
         if (p.piece.position < 0 || p.piece.size < 0 ||
             p.piece.position > tail->bytes - p.piece.size)

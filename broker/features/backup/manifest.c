@@ -23,7 +23,7 @@ struct manifest manifest_decode(struct slice bytes)
     m.whole_bytes = (int64_t)wire_load(bytes.data + 8, 8);
     for (size_t at = HEAD_SIZE; at + ENTRY_SIZE <= bytes.size; at += ENTRY_SIZE)
         vec_push(&m.pieces, ((struct manifest_piece){(int64_t)wire_load(bytes.data + at, 8),
-                                                     piece_at(bytes.data + at + 8)}));
+                                                     restore_piece_at(bytes.data + at + 8)}));
     m.lack = manifest_lack_of(bytes);
     return m;
 }
@@ -41,7 +41,7 @@ void manifest_encode(const struct manifest *m, struct buffer *out)
     put(out, m->whole_bytes, 8);
     FOR_EACH (p, m->pieces.items, m->pieces.count) {
         put(out, p->tail_id, 8);
-        piece_append(out, &p->piece);
+        restore_piece_append(out, &p->piece);
     }
     if (m->lack != LACK_NONE)
         put(out, m->lack, 1);

@@ -266,7 +266,7 @@ static void piece_seen(void *arg, const struct restore_object *tail, const struc
         return;
     if (m->choice.at_ms == 0)
         m->newest_ms = MAX(m->newest_ms, tail->written_ms);
-    bool covers = piece_covers(tail, piece, m->point->index, r->log->leader_epoch);
+    bool covers = restore_piece_covers(tail, piece, m->point->index, r->log->leader_epoch);
     r->has_records = r->has_records && !(covers && piece->kind == PIECE_LEFT_OUT);
     if (covers && (r->needed_end < 0 || piece->end_offset < r->needed_end))
         r->needed_end = piece->end_offset;

@@ -10,6 +10,7 @@
 #include "broker/core/cluster/folders.h"
 #include "proto/base/rng.h"
 #include "proto/text/progress.h"
+#include "replication/log/files/partition_metadata.h"
 #include "replication/log/log.h"
 
 int places_init(struct places *p, const struct config *c)
@@ -134,7 +135,7 @@ static int remove_restored(void *dir, const char *name)
     snprintf(path, sizeof(path), "%s/%s", (const char *)dir, name);
     if (refuse_name(NULL, name) == 0 || strcmp(name, FOLDER_RESTORING) == 0 || unlink(path) == 0)
         return 0;
-    return log_remove_folder(&fs_real, path);
+    return partition_folder_remove(&fs_real, path);
 }
 
 void places_restore_undo(const struct places *p)
@@ -175,6 +176,6 @@ int scratch_make(const char *parent, char dir[SCRATCH_SIZE])
 void scratch_remove(char dir[SCRATCH_SIZE])
 {
     if (dir[0] != '\0')
-        (void)!log_remove_folder(&fs_real, dir);
+        (void)!partition_folder_remove(&fs_real, dir);
     dir[0] = '\0';
 }

@@ -22,7 +22,7 @@ struct building {
     struct rebuild *r;
     const struct rebuild_parts *parts;
     const char *dir;
-    struct cut cut;
+    struct backup_cut cut;
     int64_t now_ms, next_offset;
     size_t passed; /* so many sources have nothing from next_offset on */
     const struct rebuild_source *source;

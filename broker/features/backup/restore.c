@@ -232,7 +232,7 @@ static int write_cleaned_offsets(const struct restoring *r, size_t disk)
 
 /* One pass over a log of the backup. */
 struct pass {
-    struct cut cut;
+    struct backup_cut cut;
     struct log_copied copied;
     struct tally *tally; /* NULL: the log was counted before */
     int64_t next_offset; /* -1: no batch was seen */
@@ -243,10 +243,10 @@ static struct pass pass_of(const struct restoring *r, const struct backup_log *l
 {
     const struct backup_log *first = backup_file_find(&r->first, log->topic, log->partition);
     bool known = first != NULL && uuid_equal(first->topic_id, log->topic_id);
-    struct cut cut = {.metadata = &r->first,
-                      .log = log,
-                      .end_before = known ? first->end_before : 0,
-                      .same_node = r->own.node_id == r->first.node_id};
+    struct backup_cut cut = {.metadata = &r->first,
+                             .log = log,
+                             .end_before = known ? first->end_before : 0,
+                             .same_node = r->own.node_id == r->first.node_id};
     return (struct pass){.cut = cut, .next_offset = -1, .gap_bytes = INT64_MAX};
 }
 

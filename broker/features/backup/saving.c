@@ -248,7 +248,7 @@ static int tail_send(struct saving *s)
     if (o.bytes == 0)
         return 0;
     FOR_EACH (piece, t->pieces.items, t->pieces.count)
-        piece_append(&t->bytes, piece);
+        restore_piece_append(&t->bytes, piece);
     o.list_crc = crc32c(0, t->bytes.data + o.bytes, (size_t)o.list_size);
     t->part = (struct store_part){.bytes = t->bytes.data, .size = (int64_t)t->bytes.size};
     t->call = (struct store_call){

@@ -7,8 +7,8 @@
 #include "broker/features/mirror/actions.h"
 #include "broker/features/mirror/task/pair.h"
 #include "broker/features/mirror/worker.h"
-#include "replication/mirroring.h"
-#include "replication/reads.h"
+#include "replication/replicas/mirroring.h"
+#include "replication/replicas/reads/reads.h"
 
 #define OTHER_SITE "the other site" /* the subject of a trouble */
 

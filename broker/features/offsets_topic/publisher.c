@@ -8,7 +8,7 @@
 #include "coord/controller/own_topics.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
-#include "replication/whole_reads.h"
+#include "replication/replicas/reads/whole_reads.h"
 
 #define CHANGED_BYTES_MAX (4 << 20) /* of noted ids; beyond it all groups are compared */
 #define ENTRY_BYTES       64        /* what a map needs beside a key */

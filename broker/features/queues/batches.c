@@ -11,7 +11,7 @@
 static void aborted_add(void *arg, int64_t producer_id, int64_t first_offset)
 {
     struct batches *b = arg;
-    vec_push(&b->aborted, ((struct aborted_txn){producer_id, first_offset}));
+    vec_push(&b->aborted, ((struct batches_aborted_txn){producer_id, first_offset}));
 }
 
 void batches_init(struct batches *b, struct replica_read *in, bool committed)
@@ -27,7 +27,7 @@ void batches_deinit(struct batches *b)
     vec_deinit(&b->aborting);
 }
 
-ORDER_BY(by_first_offset, struct aborted_txn, first_offset)
+ORDER_BY(by_first_offset, struct batches_aborted_txn, first_offset)
 
 void batches_begin(struct batches *b, const struct partition_read *read)
 {

@@ -4,18 +4,18 @@
 
 #include "proto/records.h"
 #include "replication/queues/share_take.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 #define BATCHES_WINDOW_BYTES 8192
 
-struct aborted_txn {
+struct batches_aborted_txn {
     int64_t producer_id, first_offset;
 };
 
 struct batches {
     struct batch_header header; /* of the current batch */
     /* private */
-    VEC(struct aborted_txn) aborted; /* sorted; those before `aborted_next` have begun */
+    VEC(struct batches_aborted_txn) aborted; /* sorted; those before `aborted_next` have begun */
     size_t aborted_next;
     VEC(int64_t) aborting; /* producers whose aborted transaction has not ended yet */
     const struct partition_read *read;

@@ -8,9 +8,9 @@
 
 #include "broker/features/queues/queues.h"
 #include "coord/image/image_shares.h"
-#include "replication/cold_reads.h"
 #include "replication/queues/share_take.h"
 #include "replication/queues/wait_list.h"
+#include "replication/replicas/reads/cold_reads.h"
 
 struct queue;
 struct sessions;

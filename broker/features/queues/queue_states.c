@@ -18,7 +18,7 @@
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
 #include "replication/queues/state_claim.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 #define CALL_BYTES   (1 << 20) /* a call takes no further claim after this size */
 #define RETRY_MS     10        /* it doubles with each failure */

@@ -189,7 +189,7 @@ static void piece_seen(void *arg, const struct restore_object *tail, const struc
 {
     struct restore_points *p = arg;
     const struct point_log *log = map_find(&p->uncovered, MAP_KEY(piece->key));
-    if (log != NULL && piece_covers(tail, piece, p->object.index, log->leader_epoch))
+    if (log != NULL && restore_piece_covers(tail, piece, p->object.index, log->leader_epoch))
         map_remove(&p->uncovered, MAP_KEY(piece->key));
 }
 

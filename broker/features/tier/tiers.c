@@ -14,9 +14,9 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
-#include "replication/reads.h"
-#include "replication/tier_reads.h"
-#include "replication/upkeep/first_read.h"
+#include "replication/replicas/reads/first_read.h"
+#include "replication/replicas/reads/reads.h"
+#include "replication/replicas/reads/tier_reads.h"
 
 #define CACHE_FOLDER "tier-cache"
 #define COMMIT_MS    5000

@@ -10,7 +10,7 @@
 #include "coord/image/best_log.h"
 #include "proto/base/ids.h"
 #include "proto/base/work_queue.h"
-#include "replication/upkeep/shelf.h"
+#include "replication/replicas/shelf.h"
 
 #define BROKER_MS 8000
 

@@ -15,7 +15,7 @@
 #include "proto/base/logging.h"
 #include "proto/base/order.h"
 #include "proto/base/work_queue.h"
-#include "replication/upkeep/shelf.h"
+#include "replication/replicas/shelf.h"
 
 #define PURGES_MAX   500 /* in one turn */
 #define PURGE_MS     10000

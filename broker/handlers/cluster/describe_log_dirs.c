@@ -10,8 +10,8 @@
 #include "coord/image/image_tier.h"
 #include "proto/base/json.h"
 #include "proto/base/order.h"
-#include "replication/reads.h"
-#include "replication/strays.h"
+#include "replication/replicas/reads/reads.h"
+#include "replication/replicas/strays.h"
 
 struct found {
     int dir;

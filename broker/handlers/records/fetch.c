@@ -16,7 +16,7 @@
  * successor takes its place, until the request's time is up or the follower sends the next one. The
  * successor then ends without an answer.
  *
- * A round does not wait for a disk (replication/cold_reads.h). A consumer's request runs again when
+ * A round does not wait for a disk (cold_reads.h). A consumer's request runs again when
  * the missing pages are loaded. A follower's request goes on without those partitions, because
  * producers wait for its other ones. A round does not wait for the store either: the request is
  * parked until a load from there ends.
@@ -31,7 +31,7 @@
 #include "broker/node.h"
 #include "coord/image/image_access.h"
 #include "proto/base/clock.h"
-#include "replication/cold_reads.h"
+#include "replication/replicas/reads/cold_reads.h"
 
 #define NEW_LOGS_AWAITED 32
 #define LOADS_USUAL      4   /* an index, the first batch, the last one, and the records */

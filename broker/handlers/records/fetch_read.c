@@ -7,9 +7,9 @@
 #include "broker/core/requests/access.h"
 #include "broker/node.h"
 #include "proto/base/order.h"
-#include "replication/cold_reads.h"
-#include "replication/tier_reads.h"
-#include "replication/upkeep/first_read.h"
+#include "replication/replicas/reads/cold_reads.h"
+#include "replication/replicas/reads/first_read.h"
+#include "replication/replicas/reads/tier_reads.h"
 
 #define BY_ID_VERSION         13
 #define STORAGE_ERROR_VERSION 6 /* older clients do not look for another leader after it */

@@ -7,7 +7,7 @@
  *   epoch 0      the request names all partitions and asks for a session
  *   epoch n > 0  a request of a session; n grows by one each time, any other n is refused
  *
- * A partition without news becomes idle: a watch (replication/watch.h) stands for it, and plans
+ * A partition without news becomes idle: a watch (replicas/watch.h) stands for it, and plans
  * leave it out. It is active again when the watch fires, or when a request names it. So a request
  * costs what has changed, however many partitions its session has.
  *
@@ -32,7 +32,7 @@
 #include "proto/errors.h"
 #include "proto/messages.h"
 #include "replication/partition/sender.h"
-#include "replication/watch.h"
+#include "replication/replicas/watch.h"
 
 /* What a partition in a session counts for bytes_max, besides twice the name of its topic. */
 #define FETCH_SESSION_PARTITION_BYTES 250

@@ -4,7 +4,7 @@
 #include "broker/core/requests/named.h"
 #include "broker/core/requests/request.h"
 #include "proto/base/clock.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 #define STORE_AGAIN_MS 250 /* a load from the store that has failed is only begun again by a look */
 

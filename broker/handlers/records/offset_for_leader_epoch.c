@@ -2,7 +2,7 @@
  * 320). */
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/request.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 static enum error_code look_up(struct request *req, const struct image_topic *topic,
                                const struct offset_for_leader_epoch_partition *p,

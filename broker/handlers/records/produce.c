@@ -14,7 +14,7 @@
 #include "coord/image/topic_rules.h"
 #include "proto/base/clock.h"
 #include "proto/base/mutant_world.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 #define ACKS_NONE      0
 #define ACKS_ALL       -1

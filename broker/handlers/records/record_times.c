@@ -3,7 +3,7 @@
 #include "broker/core/requests/request.h"
 #include "broker/core/requests/scans.h"
 #include "broker/node.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 static void fill(struct request *req)
 {

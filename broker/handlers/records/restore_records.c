@@ -4,7 +4,7 @@
 #include "broker/core/requests/access.h"
 #include "broker/node.h"
 #include "coord/image/topic_rules.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 #define ACKS_ALL   -1
 #define TIMEOUT_MS 20000

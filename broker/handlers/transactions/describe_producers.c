@@ -4,7 +4,7 @@
 #include "broker/core/requests/request.h"
 #include "coord/image/topic_name.h"
 #include "proto/base/vec.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 struct producers_list {
     VEC(struct describe_producers_active_producer) list;

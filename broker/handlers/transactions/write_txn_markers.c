@@ -5,7 +5,7 @@
 #include "broker/node.h"
 #include "proto/records.h"
 #include "replication/log/log_txn.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 #define COMMIT_WAIT_MS 5000 /* after this time the coordinator asks again */
 

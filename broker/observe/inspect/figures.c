@@ -5,7 +5,7 @@
 #include <sys/statvfs.h>
 
 #include "proto/base/clock.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 #define TIMES_MS_MAX 500 /* timestamps may have to be read from the disk */
 

@@ -4,7 +4,7 @@
 #include "broker/features/queues/queues.h"
 #include "coord/image/image_shares.h"
 #include "proto/base/clock.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 #define STEP_MS   (SERIES_STEP_S * 1000)
 #define RINGS_MAX 4096 /* 6 MB */

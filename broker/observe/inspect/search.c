@@ -10,9 +10,9 @@
 #include "broker/observe/inspect/filter.h"
 #include "broker/observe/inspect/selection.h"
 #include "proto/base/clock.h"
-#include "replication/reads.h"
-#include "replication/tier_reads.h"
-#include "replication/upkeep/first_read.h"
+#include "replication/replicas/reads/first_read.h"
+#include "replication/replicas/reads/reads.h"
+#include "replication/replicas/reads/tier_reads.h"
 
 #define ROUND_MS          250
 #define OVERTIME_MS       7000 /* for decoding the last batch: a few bytes can be much JSON */

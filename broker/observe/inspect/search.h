@@ -3,7 +3,7 @@
 
 #include "broker/features/schema_client/client.h"
 #include "proto/messages.h"
-#include "replication/replicas.h"
+#include "replication/replicas/replicas.h"
 
 /* The answer is in the arena. Its hits have at most bytes_max bytes, unless there is only one.
  * `topic` is as for sr_decode(). */

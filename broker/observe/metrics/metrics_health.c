@@ -5,7 +5,7 @@
 #include "broker/self.h"
 #include "coord/image/demotion.h"
 #include "coord/quorum/quorum.h"
-#include "replication/folder_health.h"
+#include "replication/replicas/folder_health.h"
 
 #define SYNCS "millrace_log_dir_sync_seconds"
 

@@ -7,9 +7,9 @@
 #include "broker/core/requests/server.h"
 #include "broker/core/requests/strangers.h"
 #include "broker/observe/metrics/metrics_internal.h"
-#include "replication/journal/writer.h"
-#include "replication/reads.h"
-#include "replication/strays.h"
+#include "replication/replicas/reads/reads.h"
+#include "replication/replicas/strays.h"
+#include "replication/replicas/writer.h"
 
 /* Kafka has network threads and request handlers. Here the same threads do both. */
 static void threads_print(const struct services *from, struct exposition *e)

@@ -5,7 +5,7 @@
 
 #include "broker/self.h"
 #include "coord/quorum/quorum.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 static const struct metric_family TRAFFIC[TRAFFIC_KINDS] = {
     [TRAFFIC_RECORDS_IN] = {"kafka_server_brokertopicmetrics_messagesin_total", "counter",

@@ -13,7 +13,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 #include "proto/base/mutant_world.h"
-#include "replication/replicas.h"
+#include "replication/replicas/replicas.h"
 
 #define STUCK_MS 30000
 /* A replica that never comes back in sync, or one broken link, must not keep clients away from the

@@ -8,7 +8,7 @@
 #include "proto/base/order.h"
 #include "proto/base/work_queue.h"
 #include "proto/messages.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 #define LIST_OFFSETS_VERSION 7
 #define LATEST               -1

@@ -3,7 +3,7 @@
 
 #include "broker/core/coordinators/groups_awaited.h"
 #include "broker/observe/events/events.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 #define TIMES_MAX 200 /* timestamps in one answer; each may need a read from the disk */
 

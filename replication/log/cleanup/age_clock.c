@@ -27,7 +27,7 @@ int64_t age_clock_ms(struct age_clock *c, int64_t now_ms, int64_t wall_ms)
     return follow(c, now_ms, ahead_ms, ahead_ms - c->ahead_ms > STEP_MS);
 }
 
-int64_t stamp_clock_ms(struct age_clock *c, int64_t now_ms, int64_t wall_ms)
+int64_t age_clock_stamp_ms(struct age_clock *c, int64_t now_ms, int64_t wall_ms)
 {
     int64_t ahead_ms = wall_ms - now_ms, step_ms = ahead_ms - c->ahead_ms;
     return follow(c, now_ms, ahead_ms, step_ms > STEP_MS || step_ms < -STEP_MS);

@@ -27,4 +27,4 @@ int64_t age_clock_ms(struct age_clock *c, int64_t now_ms, int64_t wall_ms);
 /* For times that are stored and compared later. Here a jump back counts only after an hour as well.
  * Otherwise, once the clock is corrected, everything that was stored in between would be old at
  * once. */
-int64_t stamp_clock_ms(struct age_clock *c, int64_t now_ms, int64_t wall_ms);
+int64_t age_clock_stamp_ms(struct age_clock *c, int64_t now_ms, int64_t wall_ms);

@@ -9,9 +9,9 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "replication/log/cleanup/compact_internal.h"
-#include "replication/log/cleanup/log_purges.h"
 #include "replication/log/log_journal.h"
-#include "replication/log/segments/summary.h"
+#include "replication/log/log_purges.h"
+#include "replication/log/summary.h"
 
 #define CHUNK_SIZE   (1024 * 1024)
 #define PAUSE_MIN_US 5000

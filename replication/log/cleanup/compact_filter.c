@@ -2,7 +2,8 @@
 #include <errno.h>
 
 #include "proto/base/mutant.h"
-#include "replication/log/cleanup/compact_internal.h"
+#include "replication/log/cleanup/compact_filter.h"
+#include "replication/log/log_internal.h"
 
 static bool is_last_of_producer(const struct compact_filter *f, const struct batch_header *h)
 {

@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "proto/base/rng.h"
-#include "replication/log/log.h"
 
 #define FILE_NAME      "partition.metadata"
 #define FILE_BYTES_MAX 4096
@@ -88,12 +87,6 @@ struct folder {
     int64_t log_bytes; /* for add_log_bytes() */
 };
 
-bool name_ends_with(const char *name, const char *suffix)
-{
-    size_t n = strlen(name), s = strlen(suffix);
-    return n > s && strcmp(name + n - s, suffix) == 0;
-}
-
 static int64_t file_bytes(const struct folder *folder, const char *name)
 {
     char path[FS_PATH_MAX];
@@ -111,10 +104,10 @@ static int64_t file_bytes(const struct folder *folder, const char *name)
 static int is_content(void *arg, const char *name)
 {
     const struct folder *folder = arg;
-    if (name_ends_with(name, ".index") || name_ends_with(name, ".timeindex") ||
+    if (file_name_ends_with(name, ".index") || file_name_ends_with(name, ".timeindex") ||
         strcmp(name, FILE_NAME) == 0 || strcmp(name, "leader-epoch-checkpoint") == 0)
         return 0;
-    if (!name_ends_with(name, ".log"))
+    if (!file_name_ends_with(name, ".log"))
         return 1;
     int64_t bytes = file_bytes(folder, name);
     return bytes < 0 ? (int)bytes : bytes > 0;
@@ -144,10 +137,28 @@ void partition_folder_name(const char *dir, struct uuid topic_id, const char *en
     CHECK(size > 0 && size < FS_PATH_MAX);
 }
 
+static int remove_named(void *arg, const char *name)
+{
+    const struct folder *folder = arg;
+    char path[FS_PATH_MAX];
+    snprintf(path, sizeof(path), "%s/%s", folder->dir, name);
+    int err = folder->fs->remove(folder->fs->arg, path);
+    return err == -ENOENT ? 0 : err;
+}
+
+int partition_folder_remove(const struct fs *fs, const char *dir)
+{
+    struct folder folder = {.fs = fs, .dir = dir};
+    int err = fs->list(fs->arg, dir, remove_named, &folder);
+    if (err == 0)
+        err = fs->remove(fs->arg, dir);
+    return err == -ENOENT ? 0 : err;
+}
+
 static int add_log_bytes(void *arg, const char *name)
 {
     struct folder *folder = arg;
-    int64_t bytes = name_ends_with(name, ".log") ? file_bytes(folder, name) : 0;
+    int64_t bytes = file_name_ends_with(name, ".log") ? file_bytes(folder, name) : 0;
     folder->log_bytes += MAX(bytes, 0);
     return 0;
 }
@@ -178,7 +189,7 @@ int partition_folder_stray(const struct fs *fs, const char *dir, struct uuid top
             return 0;
         least = bytes;
     }
-    return log_remove_folder(fs, aside);
+    return partition_folder_remove(fs, aside);
 }
 
 static int nothing(void *arg, const char *name)

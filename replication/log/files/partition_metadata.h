@@ -16,6 +16,7 @@
 #pragma once
 
 #include "proto/wire.h"
+#include "replication/log/files/file_names.h"
 #include "replication/log/files/fs.h"
 
 /* Reads the file. 0; -ENOENT if it is missing; -EBADMSG if it is torn; or another -errno. made_ms
@@ -53,5 +54,5 @@ int partition_folder_set_aside(const struct fs *fs, const char *dir, struct uuid
  * removes it afterwards. `aside` is set as above. It is not synced: if a power cut brings the old
  * name back, the next start renames it again. 0 or -errno. */
 int partition_folder_keep(const struct fs *fs, const char *dir, char aside[FS_PATH_MAX]) MUST_CHECK;
-
-bool name_ends_with(const char *name, const char *suffix);
+/* Deletes a folder and its files, for example one that log_delete() left. 0 or -errno. */
+int partition_folder_remove(const struct fs *fs, const char *dir) MUST_CHECK;

@@ -3,7 +3,8 @@
 
 #include <errno.h>
 
-#include "replication/log/segments/summary.h"
+#include "replication/log/log_internal.h"
+#include "replication/log/summary.h"
 
 /* --- Checking --- */
 

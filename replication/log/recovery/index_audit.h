@@ -4,7 +4,7 @@
  */
 #pragma once
 
-#include "replication/log/log_internal.h"
+#include "replication/log/log_parts.h"
 
 struct index_audit {
     struct segment *seg;

@@ -81,7 +81,7 @@ static enum error_code set_aside(struct log *log, int64_t offset, char aside[FS_
     if (err == 0 && within)
         err = copy_end(log, log->segments.items[first], offset, aside);
     if (err != 0) { /* there may be a part of a copy */
-        if (log_remove_folder(log->fs, aside) != 0)
+        if (partition_folder_remove(log->fs, aside) != 0)
             LOG_WARN("could not remove a half-made copy", "dir=%s", aside);
         return log_disk_error(log, "set records aside", err);
     }

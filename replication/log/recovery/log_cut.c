@@ -11,9 +11,9 @@
 #include "proto/base/logging.h"
 #include "replication/log/cleanup/compact_internal.h"
 #include "replication/log/files/partition_metadata.h"
+#include "replication/log/log_doubt.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/recovery/log_aside.h"
-#include "replication/log/recovery/log_doubt.h"
 
 struct cut {
     struct log *log;
@@ -128,7 +128,7 @@ static int copy_rest(struct cut *c)
              c->name_is_taken ? ".rest" : ".log");
     if (c->size > c->at->position)
         err = log_copy_bytes(fs, c->file, c->at->position, c->size, path);
-    if (err != 0 && log_remove_folder(fs, c->aside) != 0)
+    if (err != 0 && partition_folder_remove(fs, c->aside) != 0)
         LOG_WARN("could not remove a half-made copy", "dir=%s", c->aside);
     fs_folder_of(c->log->dir, parent);
     return err == 0 ? fs->sync_dir(fs->arg, parent) : err;

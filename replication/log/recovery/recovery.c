@@ -22,16 +22,15 @@
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
 #include "replication/log/cleanup/compact.h"
-#include "replication/log/cleanup/log_purges.h"
 #include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_journal.h"
+#include "replication/log/log_purges.h"
 #include "replication/log/log_start.h"
 #include "replication/log/recovery/log_cut.h"
 #include "replication/log/recovery/recovery_internal.h"
-#include "replication/log/segments/summary.h"
+#include "replication/log/summary.h"
 
-#define NAME_DIGITS 20
 /* End of the name of an unfinished offset index, which no start reads. */
 #define NOT_WHOLE_YET ".tmp"
 
@@ -40,11 +39,6 @@
 #define SMALL_BATCH_BYTES 4096
 #define NEWEST_BYTES      (8 << 20)
 #define FOLIO_BYTES_MAX   (2 << 20) /* the page cache only drops whole units */
-
-int recovery_go_on(const struct log *log)
-{
-    return log->config.canceled != NULL && atomic_load(log->config.canceled) ? -ECANCELED : 0;
-}
 
 static enum error_code open_error(struct log *log, const char *what, int err)
 {
@@ -57,18 +51,6 @@ static enum error_code open_error(struct log *log, const char *what, int err)
 }
 
 /* --- The folder --- */
-
-bool log_parse_name(const char *name, const char *suffix, int64_t *offset)
-{
-    uint64_t value = 0;
-    for (int i = 0; i < NAME_DIGITS; i++) {
-        if (name[i] < '0' || name[i] > '9' || value > INT64_MAX / 10)
-            return false;
-        value = value * 10 + (uint64_t)(name[i] - '0');
-    }
-    *offset = (int64_t)value;
-    return value <= INT64_MAX && strcmp(name + NAME_DIGITS, suffix) == 0;
-}
 
 /* The segments have all that a journal had for this log. At a start the journal is gone, too.
  * Later it may still have entries with this mark, which a crash must not bring back. */
@@ -84,18 +66,18 @@ static int take_file(void *arg, const char *name)
     char path[FS_PATH_MAX];
     int64_t offset;
     log_path(log, name, path);
-    if (name_ends_with(name, ".deleted") || name_ends_with(name, ".tmp") ||
-        name_ends_with(name, ".cleaned"))
+    if (file_name_ends_with(name, ".deleted") || file_name_ends_with(name, ".tmp") ||
+        file_name_ends_with(name, ".cleaned"))
         return log->fs->remove(log->fs->arg, path);
-    if (name_ends_with(name, LOG_MARK_SUFFIX))
+    if (file_name_ends_with(name, LOG_MARK_SUFFIX))
         return remove_mark(log, path);
     if (strcmp(name, LOG_PURGES_FILE) == 0)
         return log_purges_load(log);
     /* A start with many logs would spend much of its time on looking for missing files. */
-    log->has_indexes |= name_ends_with(name, "index");
-    log->has_checkpoints |=
+    log->recovery.has_indexes |= file_name_ends_with(name, "index");
+    log->recovery.has_checkpoints |=
         strcmp(name, LOG_START_FILE) == 0 || strcmp(name, LOG_TRUNCATION_FILE) == 0;
-    log->has_epochs |= strcmp(name, LOG_EPOCHS_FILE) == 0;
+    log->recovery.has_epochs |= strcmp(name, LOG_EPOCHS_FILE) == 0;
     if (strcmp(name, LOG_MIXED_EPOCHS_FILE) == 0)
         log->has_mixed_epochs = log->epochs_unsure = true;
     log->has_gaps |= strcmp(name, LOG_GAPS_FILE) == 0;
@@ -198,7 +180,7 @@ static int scan_batches(struct scan *s)
     struct segment *seg = s->seg;
     struct batch_header h;
     int err = 0;
-    for (int64_t position = 0; err == 0 && (err = recovery_go_on(s->log)) == 0;) {
+    for (int64_t position = 0; err == 0 && (err = log_check_canceled(s->log)) == 0;) {
         uncache_rest(s, position);
         seg->size = s->bounds.size;
         s->bounds.offset = seg->end_offset;
@@ -226,7 +208,8 @@ static int64_t end_offset_max(const struct log *log, const struct segment *seg)
     size_t next = log_segment_floor(log, seg->base_offset) + 1;
     if (next < log->segments.count)
         return log->segments.items[next]->base_offset;
-    if (log->has_gaps || !log->has_epochs || (log->was_clean && log->checkpoint_bound == 0))
+    if (log->has_gaps || !log->recovery.has_epochs ||
+        (log->recovery.was_clean && log->checkpoint_bound == 0))
         return INT64_MAX;
     return MAX(log->checkpoint_bound, log->config.cleaned_offset);
 }
@@ -239,8 +222,8 @@ static int rebuild_segment(struct log *log, struct segment *seg, int64_t recover
                         .seg = seg,
                         .recovery_point = recovery_point,
                         .bounds = {.end_offset_max = end_offset_max(log, seg), .size = seg->size}};
-    log->txns_from = MIN(log->txns_from, seg->base_offset);
-    bool forget = log->has_indexes || seg->size > 0;
+    log->recovery.txns_from = MIN(log->recovery.txns_from, seg->base_offset);
+    bool forget = log->recovery.has_indexes || seg->size > 0;
     int err = forget ? index_forget(&seg->offsets) : 0;
     if (err == 0 && forget)
         err = index_forget(&seg->times);
@@ -274,13 +257,13 @@ static int reindex_segment(struct log *log, struct segment *seg)
     if (err != 0)
         return err;
     index_rename(&seg->offsets, path);
-    log->reindexed = true;
+    log->recovery.reindexed = true;
     return rebuild_segment(log, seg, INT64_MAX);
 }
 
 static bool is_hidden(const struct segment *seg)
 {
-    return name_ends_with(seg->offsets.path, NOT_WHOLE_YET);
+    return file_name_ends_with(seg->offsets.path, NOT_WHOLE_YET);
 }
 
 static int name_index(struct log *log, struct segment *seg, const char *suffix)
@@ -299,8 +282,8 @@ static int name_index(struct log *log, struct segment *seg, const char *suffix)
 static int store_indexes(struct log *log)
 {
     int err = 0;
-    for (size_t i = log_segment_floor(log, log->txns_from); err == 0 && i < log->segments.count;
-         i++) {
+    for (size_t i = log_segment_floor(log, log->recovery.txns_from);
+         err == 0 && i < log->segments.count; i++) {
         struct segment *seg = log->segments.items[i];
         if (i + 1 == log->segments.count && !is_hidden(seg))
             break;
@@ -318,8 +301,8 @@ static int store_indexes(struct log *log)
 static int show_indexes(struct log *log)
 {
     int err = 0;
-    for (size_t i = log_segment_floor(log, log->txns_from); err == 0 && i < log->segments.count;
-         i++)
+    for (size_t i = log_segment_floor(log, log->recovery.txns_from);
+         err == 0 && i < log->segments.count; i++)
         err = segment_sync_indexes(log->segments.items[i]);
     if (err == 0)
         err = log->fs->sync_dir(log->fs->arg, log->dir);
@@ -397,7 +380,7 @@ static enum error_code recover_segment(struct log *log, size_t i, bool clean,
     int64_t file_size = seg->size;
     bool scan = !clean && i >= recover_from(log, recovery_point);
     bool damaged = false;
-    int err = recovery_go_on(log);
+    int err = log_check_canceled(log);
     if (err == 0)
         err = scan ? rebuild_segment(log, seg, recovery_point) : load_segment(log, seg, &damaged);
     if (err != 0)
@@ -458,110 +441,15 @@ static enum error_code recover_segments(struct log *log, bool clean, int64_t rec
 
 /* --- State that is built from the log --- */
 
-int log_each_header(struct log *log, int64_t from,
-                    int (*each)(void *arg, const struct log_found *found), void *arg)
-{
-    struct log_found at = {0};
-    for (size_t i = log_segment_floor(log, from); i < log->segments.count; i++) {
-        at.segment = log->segments.items[i];
-        int found = segment_find(at.segment, from, &at.position, &at.header);
-        while (found > 0) {
-            int err = each(arg, &at);
-            if (err != 0)
-                return err;
-            at.position += batch_size(&at.header);
-            found = segment_header_at(at.segment, at.position, &at.header);
-        }
-        if (found < 0)
-            return found;
-    }
-    return 0;
-}
-
-struct replay {
-    struct log *log;
-    int64_t txns_from;
-    int64_t now_ms;
-    struct buffer batch;
-};
-
-static int replay_producer(void *arg, const struct log_found *found)
-{
-    struct replay *replay = arg;
-    const struct batch_header *h = &found->header;
-    struct slice batch = SLICE_NULL;
-    int err = recovery_go_on(replay->log);
-    if (err == 0 && batch_is_control(h)) {
-        err = log_load_batch(replay->log, found, &replay->batch);
-        batch = buffer_slice(&replay->batch);
-    }
-    if (err != 0)
-        return err;
-    struct segment *seg = h->base_offset >= replay->txns_from ? found->segment : NULL;
-    err = log_note_producer(replay->log, seg, h, batch, replay->now_ms);
-    return fs_error_passes(err) ? 0 : err;
-}
-
-/* Whether the snapshot that was just loaded is another one than was written for this offset. */
-static bool is_replaced(const struct log *log, int64_t offset)
-{
-    const struct segment *seg = log->segments.items[log_segment_floor(log, offset - 1)];
-    return seg->end_offset == offset && seg->snapshot_crc != 0 &&
-           seg->snapshot_crc != log->producers.snapshot_crc;
-}
-
-/* Loads the newest usable snapshot at or below `upto`. Returns the offset from which the headers
- * have to be read, or -errno in a shortage. */
-static int64_t load_snapshot(struct log *log, int64_t upto)
-{
-    log_remove_snapshots(log, upto + 1, INT64_MAX);
-    producers_deinit(&log->producers);
-    while (log->snapshots.count > 0) {
-        char path[FS_PATH_MAX];
-        int64_t offset = log->snapshots.items[log->snapshots.count - 1];
-        log_snapshot_path(log, offset, path);
-        int err = producers_load(&log->producers, log->fs, path);
-        if (err == 0 && is_replaced(log, offset)) {
-            producers_deinit(&log->producers);
-            err = -EBADMSG;
-        }
-        if (err == 0 || fs_is_short(err))
-            return err == 0 ? offset : err;
-        LOG_WARN("dropping unusable producer snapshot", "path=%s", path);
-        log_remove_snapshots(log, offset, offset + 1);
-    }
-    return 0;
-}
-
-int log_rebuild_producers(struct log *log, int64_t txns_from, int64_t now_ms)
-{
-    int64_t end = log_end_offset(log);
-    int64_t from = load_snapshot(log, MIN(end, txns_from));
-    if (from < 0)
-        return (int)from;
-    for (size_t i = log_segment_floor(log, txns_from); i < log->segments.count; i++) {
-        int err =
-            txns_from < end ? txn_index_truncate(&log->segments.items[i]->txns, txns_from) : 0;
-        if (err != 0)
-            return err;
-    }
-    struct replay replay = {.log = log, .txns_from = txns_from, .now_ms = now_ms};
-    /* Records below the log start are read as well: a marker there may end a transaction that is
-     * open in the snapshot. */
-    int err = log_each_header(log, from, replay_producer, &replay);
-    buffer_deinit(&replay.batch);
-    return err;
-}
-
 static int recover_producers(struct log *log, int64_t now_ms)
 {
     /* First make sure that the damaged indexes are removed from the disk: see reindex_segment(). */
-    int err = log->reindexed ? log->fs->sync_dir(log->fs->arg, log->dir) : 0;
+    int err = log->recovery.reindexed ? log->fs->sync_dir(log->fs->arg, log->dir) : 0;
     if (err == 0)
-        err = log_rebuild_producers(log, log->txns_from, now_ms);
+        err = log_rebuild_producers(log, log->recovery.txns_from, now_ms);
     if (err == 0)
         err = store_indexes(log);
-    return err == 0 && log->reindexed ? show_indexes(log) : err;
+    return err == 0 && log->recovery.reindexed ? show_indexes(log) : err;
 }
 
 /* Notes how far the log is on disk, as far as that is known, and what else the first flush has to
@@ -578,7 +466,7 @@ static void note_flushed(struct log *log, bool clean, int64_t recovery_point)
     active->flushed_size = clean || recovery_point >= end ? active->size : 0;
     log->flushed_end_offset = clean ? end : MAX(MIN(recovery_point, end), first);
     /* The epochs of the other records may not be on disk either. */
-    log->epochs_put = log->has_epochs && !log->fresh && log->flushed_end_offset < end;
+    log->epochs_put = log->recovery.has_epochs && !log->fresh && log->flushed_end_offset < end;
 }
 
 /* Whether records are missing that were on disk, whatever the last stop was. There is one
@@ -648,12 +536,12 @@ static int load_checkpoints(struct log *log, int64_t *truncated_to)
 {
     int64_t start = -1;
     *truncated_to = INT64_MAX;
-    int err = log->has_checkpoints
+    int err = log->recovery.has_checkpoints
                   ? log_read_number(log->fs, log->dir, LOG_TRUNCATION_FILE, INT64_MAX, truncated_to)
                   : 0;
-    if (err == 0 && log->has_checkpoints)
+    if (err == 0 && log->recovery.has_checkpoints)
         err = log_read_number(log->fs, log->dir, LOG_START_FILE, -1, &start);
-    log->has_start = start >= 0;
+    log->recovery.has_start = start >= 0;
     log->start_offset = MAX(start, 0);
     log->truncation_noted = *truncated_to != INT64_MAX;
     return err != 0 ? err : recovery_load_epochs(log);
@@ -704,14 +592,14 @@ enum error_code log_open(const char *dir, const struct fs *fs, const struct log_
     log->dir = mem_strdup(dir);
     log->topic_id = topic_id;
     log->config = *config;
-    log->txns_from = log->epochs_doubted = INT64_MAX;
+    log->recovery.txns_from = log->recovery.epochs_doubted = INT64_MAX;
     log->doubted_offset = -1;
     mutex_init_brief(&log->start_lock);
     log_path(log, LOG_EPOCHS_FILE, path);
     epochs_init(&log->epochs, fs, path);
     bool again = false;
-    log->was_clean = clean && !config->salvage;
-    enum error_code err = open_folder(log, log->was_clean, recovery_point, now_ms, &again);
+    log->recovery.was_clean = clean && !config->salvage;
+    enum error_code err = open_folder(log, log->recovery.was_clean, recovery_point, now_ms, &again);
     if (again) { /* each time with a shorter log */
         log_close(log);
         return log_open(dir, fs, config, topic_id, clean, recovery_point, now_ms, out);

@@ -9,21 +9,21 @@
 #include "proto/base/logging.h"
 #include "replication/log/recovery/log_cut.h"
 #include "replication/log/recovery/recovery_internal.h"
-#include "replication/log/segments/summary.h"
+#include "replication/log/summary.h"
 
 int recovery_load_epochs(struct log *log)
 {
-    int err = log->has_epochs ? epochs_load(&log->epochs) : -ENOENT;
-    log->has_epochs = err == 0;
-    log->epochs_from = log->has_epochs ? INT64_MAX : 0;
+    int err = log->recovery.has_epochs ? epochs_load(&log->epochs) : -ENOENT;
+    log->recovery.has_epochs = err == 0;
+    log->recovery.epochs_from = log->recovery.has_epochs ? INT64_MAX : 0;
     return err == -ENOENT || err == -EBADMSG ? 0 : err;
 }
 
 void recovery_compare_epoch(struct log *log, struct segment *seg, const struct batch_header *h)
 {
-    if (log->has_epochs && !log->epochs_unsure &&
+    if (log->recovery.has_epochs && !log->epochs_unsure &&
         epochs_contradict(&log->epochs, log->start_offset, h))
-        log->epochs_doubted = MIN(log->epochs_doubted, seg->base_offset);
+        log->recovery.epochs_doubted = MIN(log->recovery.epochs_doubted, seg->base_offset);
 }
 
 static int compare_at(struct log *log, struct segment *seg, int64_t offset)
@@ -38,7 +38,7 @@ static int compare_at(struct log *log, struct segment *seg, int64_t offset)
 
 int recovery_compare_epochs(struct log *log, struct segment *seg)
 {
-    if (!log->has_epochs || log->epochs_unsure || seg->end_offset <= log->start_offset ||
+    if (!log->recovery.has_epochs || log->epochs_unsure || seg->end_offset <= log->start_offset ||
         seg->epochs_crc == summary_epochs_crc(log, seg))
         return 0;
     int64_t from = MAX(seg->base_offset, log->start_offset);
@@ -53,22 +53,25 @@ int recovery_compare_epochs(struct log *log, struct segment *seg)
     if (err == 0)
         err = compare_at(log, seg, seg->end_offset - 1);
     /* The file has changed since the summary was written, so the batch is right. */
-    if (log->epochs_doubted == seg->base_offset && seg->epochs_crc != 0 && from == seg->base_offset)
-        log->epochs_from = MIN(log->epochs_from, from);
+    if (log->recovery.epochs_doubted == seg->base_offset && seg->epochs_crc != 0 &&
+        from == seg->base_offset)
+        log->recovery.epochs_from = MIN(log->recovery.epochs_from, from);
     return err;
 }
 
 int recovery_judge_epochs(struct log *log, int64_t cut_from)
 {
-    struct survey survey = {
-        .fs = log->fs, .dir = log->dir, .config = &log->config, .from = log->epochs_doubted};
+    struct survey survey = {.fs = log->fs,
+                            .dir = log->dir,
+                            .config = &log->config,
+                            .from = log->recovery.epochs_doubted};
     struct surveyed found;
-    if (log->epochs_doubted >= log->epochs_from)
+    if (log->recovery.epochs_doubted >= log->recovery.epochs_from)
         return 0;
     int err = survey_run(&survey, &found);
     if (err != 0)
         return err;
-    log->epochs_from = MIN(log->epochs_from, found.epochs_from);
+    log->recovery.epochs_from = MIN(log->recovery.epochs_from, found.epochs_from);
     log->epochs_unsure = found.epochs == SURVEY_EPOCHS_UNSURE;
     if (found.epochs != SURVEY_EPOCHS_BATCH_WRONG && found.epochs != SURVEY_EPOCHS_ONE_WRONG)
         return 0;
@@ -98,7 +101,7 @@ static int replay_epoch(void *arg, const struct log_found *found)
         (void)epochs_note(&log->epochs, found->header.leader_epoch, replay->end_before);
     log->epochs_unsure |= found->header.leader_epoch < latest;
     replay->end_before = batch_next_offset(&found->header);
-    return recovery_go_on(log);
+    return log_check_canceled(log);
 }
 
 static void keep_below(struct epochs *e, int64_t offset)
@@ -110,9 +113,9 @@ static void keep_below(struct epochs *e, int64_t offset)
 int recovery_settle_epochs(struct log *log)
 {
     size_t count = log->epochs.entries.count;
-    bool wrong = log->epochs_from != INT64_MAX;
+    bool wrong = log->recovery.epochs_from != INT64_MAX;
     if (wrong && log_size_bytes(log) > 0) {
-        struct replay replay = {log, MAX(log->epochs_from, log->start_offset)};
+        struct replay replay = {log, MAX(log->recovery.epochs_from, log->start_offset)};
         LOG_WARN("rebuilding leader epochs", "dir=%s offset=%" PRId64, log->dir, replay.end_before);
         keep_below(&log->epochs, replay.end_before > log->start_offset ? replay.end_before : 0);
         int err = log_each_header(log, replay.end_before, replay_epoch, &replay);

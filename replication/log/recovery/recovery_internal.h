@@ -3,10 +3,6 @@
 
 #include "replication/log/log_internal.h"
 
-/* Returns -ECANCELED if the loading was canceled, otherwise 0. It is called between two batches, so
- * that a stop does not wait for a large log. */
-int recovery_go_on(const struct log *log) MUST_CHECK;
-
 int recovery_load_epochs(struct log *log) MUST_CHECK;
 /* For each batch of a segment that is read whole. */
 void recovery_compare_epoch(struct log *log, struct segment *seg, const struct batch_header *h);

@@ -8,7 +8,7 @@
 
 #include "proto/base/buffer.h"
 #include "proto/wire.h"
-#include "replication/log/segments/summary.h"
+#include "replication/log/files/file_names.h"
 
 #define ENTRY_SIZE 34
 #define VERSION    0

@@ -1,5 +1,5 @@
 /* A replica. Errors are ignored where the disk has stopped: the main loop then crashes the node. */
-#include "replication/log/cleanup/log_purges.h"
+#include "replication/log/log_purges.h"
 #include "replication/partition/partition_purges.h"
 #include "tests/sim/compaction/world.h"
 

@@ -11,6 +11,7 @@
 
 #include "coord/image/image_mirrors.h"
 #include "coord/metadata/metadata.h"
+#include "proto/base/map.h"
 #include "replication/partition/partition_mirror.h"
 #include "replication/tier/job.h"
 #include "tests/sim/cli.h"

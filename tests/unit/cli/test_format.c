@@ -32,7 +32,7 @@ static void assert_written(struct buffer *out, const char *wanted)
 static void gives(const char *form, const struct shown *record, const char *null,
                   const char *wanted)
 {
-    struct format f = {.null = null};
+    struct records_format f = {.null = null};
     struct buffer out = {0};
     char wrong;
     assert_int_equal(format_read(&f, form, &wrong), 0);
@@ -50,7 +50,7 @@ TEST(kcats_tokens)
 
 TEST(the_size_in_four_bytes)
 {
-    struct format f = {0};
+    struct records_format f = {0};
     struct buffer out = {0};
     char wrong;
     assert_int_equal(format_read(&f, "%R%s", &wrong), 0);
@@ -82,7 +82,7 @@ TEST(bytes_in_other_forms)
 
 TEST(an_unknown_token_is_named)
 {
-    struct format f = {0};
+    struct records_format f = {0};
     char wrong = 0;
     assert_int_equal(format_read(&f, "%s %x", &wrong), -EINVAL);
     assert_int_equal(wrong, 'x');

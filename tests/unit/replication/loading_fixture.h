@@ -5,8 +5,8 @@
 #include <sys/stat.h>
 
 #include "replicas_fixture.h"
-#include "replication/replicas_internal.h"
-#include "replication/strays.h"
+#include "replication/replicas/replicas_internal.h"
+#include "replication/replicas/strays.h"
 
 static inline const char *in_folder(const char *name)
 {

@@ -10,7 +10,7 @@
 #include <time.h>
 
 #include "replication/partition/partition_internal.h"
-#include "replication/replicas.h"
+#include "replication/replicas/replicas.h"
 #include "tests/unit/replication/log/log_fixture.h"
 
 #define FDS_MAX 4096
@@ -187,7 +187,7 @@ static int remove_below(void *arg, const char *name)
 {
     char path[600];
     snprintf(path, sizeof(path), "%s/%s", (const char *)arg, name);
-    return log_remove_folder(&fs_real, path) == 0 ? 0 : unlink(path);
+    return partition_folder_remove(&fs_real, path) == 0 ? 0 : unlink(path);
 }
 
 static int replicas_teardown(void **state)

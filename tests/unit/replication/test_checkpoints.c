@@ -1,7 +1,7 @@
 #include <sys/stat.h>
 
 #include "replicas_fixture.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 static void checkpoint_text(const char *name, char out[4096])
 {

@@ -1,5 +1,5 @@
 #include "replicas_fixture.h"
-#include "replication/node_clock.h"
+#include "replication/replicas/node_clock.h"
 #include "tests/unit/await.h"
 
 #define UPDATES 300

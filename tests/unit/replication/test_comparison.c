@@ -128,7 +128,8 @@ static int64_t compare(struct comparison *c, void (*meanwhile)(void))
 }
 
 /* `node` has this verdict, and the others are equal. */
-static void assert_verdict(struct comparison *c, int node, enum verdict verdict, int64_t offset)
+static void assert_verdict(struct comparison *c, int node, enum comparison_verdict verdict,
+                           int64_t offset)
 {
     FOR_EACH (r, c->replicas.items, 3) {
         assert_int_equal(r->verdict, r->node_id == node ? verdict : VERDICT_EQUAL);
@@ -189,7 +190,7 @@ TEST(replicas_are_waited_for_only_so_long)
     static const struct {
         enum error_code error;
         int errors;
-        enum verdict verdict;
+        enum comparison_verdict verdict;
     } cases[] = {{ERR_THROTTLING_QUOTA_EXCEEDED, 3, VERDICT_EQUAL},
                  {ERR_THROTTLING_QUOTA_EXCEEDED, 9999, VERDICT_BUSY},
                  {ERR_FETCH_SESSION_ID_NOT_FOUND, 3, VERDICT_EQUAL},

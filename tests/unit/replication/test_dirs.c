@@ -2,7 +2,7 @@
 #include "replicas_fixture.h"
 #include "tests/unit/await.h"
 
-#include "replication/replicas_internal.h"
+#include "replication/replicas/replicas_internal.h"
 
 #define PARTITIONS 4
 

@@ -5,7 +5,7 @@
  */
 #include "replicas_fixture.h"
 
-#include "replication/replicas_internal.h"
+#include "replication/replicas/replicas_internal.h"
 
 #define CENTURY_MS (INT64_C(100) * 365 * 24 * 3600 * 1000)
 

@@ -3,6 +3,7 @@
 #include "tests/unit/await.h"
 
 #include "replication/disk/meter.h"
+#include "replication/replicas/folder_health.h"
 
 #define S 1000000
 

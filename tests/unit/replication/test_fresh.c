@@ -112,7 +112,7 @@ LOG_TEST(a_half_made_folder_is_used_again)
         log = open_as((struct uuid){{2}});
         assert_int_equal(log_end_offset(log), 2);
         log_close(log);
-        assert_int_equal(log_remove_folder(&fs_real, test_folder), 0);
+        assert_int_equal(partition_folder_remove(&fs_real, test_folder), 0);
     }
     assert_int_equal(fs_real.make_dir(NULL, test_folder), 0);
 }
@@ -135,7 +135,7 @@ LOG_TEST(what_a_half_made_folder_holds_is_never_taken_for_another_topics)
     snprintf(aside, sizeof(aside), "%s.%s-stray/00000000000000000000.log", test_folder, id);
     assert_int_equal(access(aside, F_OK), 0); /* kept for inspection */
     snprintf(aside, sizeof(aside), "%s.%s-stray", test_folder, id);
-    assert_int_equal(log_remove_folder(&fs_real, aside), 0);
+    assert_int_equal(partition_folder_remove(&fs_real, aside), 0);
 }
 
 LOG_TEST(a_cut_before_the_first_flush_is_durable)

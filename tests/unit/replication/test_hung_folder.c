@@ -8,10 +8,10 @@
 #include "proto/base/clock.h"
 #include "proto/base/troubles.h"
 #include "replication/log/log_internal.h"
-#include "replication/purges.h"
-#include "replication/reads.h"
-#include "replication/recovering.h"
-#include "replication/replicas_internal.h"
+#include "replication/replicas/purges.h"
+#include "replication/replicas/reads/reads.h"
+#include "replication/replicas/recovering.h"
+#include "replication/replicas/replicas_internal.h"
 
 #define HARMED 0 /* even partitions are in this folder, odd ones in the other */
 #define LARGE  100000

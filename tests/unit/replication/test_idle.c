@@ -3,8 +3,8 @@
 
 #include "proto/base/clock.h"
 #include "replication/log/log_internal.h"
-#include "replication/replicas_internal.h"
-#include "replication/watch.h"
+#include "replication/replicas/replicas_internal.h"
+#include "replication/replicas/watch.h"
 
 #define CONSUMER (-1)
 #define LAG_MS   600000 /* as in apply() */

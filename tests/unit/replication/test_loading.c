@@ -2,7 +2,7 @@
 #include "loading_fixture.h"
 #include "proto/base/clock.h"
 #include "replication/log/log_start.h"
-#include "replication/recovering.h"
+#include "replication/replicas/recovering.h"
 
 /* Overwrites one byte of the log. */
 static void flip(int64_t position)
@@ -93,7 +93,7 @@ static void lose_log(void)
 
 static void lose_folder(void)
 {
-    assert_int_equal(log_remove_folder(&fs_real, in_folder("t-0")), 0);
+    assert_int_equal(partition_folder_remove(&fs_real, in_folder("t-0")), 0);
 }
 
 static void (*const losses[])(void) = {lose_metadata, lose_metadata_file, lose_end, lose_log,

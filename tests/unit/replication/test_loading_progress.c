@@ -2,7 +2,7 @@
 #include <fcntl.h>
 
 #include "loading_fixture.h"
-#include "replication/recovering.h"
+#include "replication/replicas/recovering.h"
 
 static void count_one(void *arg, struct replica *r)
 {

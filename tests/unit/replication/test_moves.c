@@ -4,8 +4,8 @@
 #include <sys/stat.h>
 
 #include "replication/log/files/partition_metadata.h"
-#include "replication/replicas_internal.h"
-#include "replication/upkeep/disk_moves.h"
+#include "replication/replicas/disk_moves.h"
+#include "replication/replicas/replicas_internal.h"
 
 #define RECORDS 200
 

@@ -1,5 +1,5 @@
 /* A node expires things only while its clock agrees with the majority's. */
-#include "replication/node_clock.h"
+#include "replication/replicas/node_clock.h"
 #include "tests/unit/unit.h"
 
 #define WALL_MS  INT64_C(1700000000000)

@@ -6,7 +6,7 @@
 #include "fail_once.h"
 #include "replicas_fixture.h"
 
-#include "replication/replicas_internal.h"
+#include "replication/replicas/replicas_internal.h"
 
 #define RECORDS     4
 #define PATIENCE_MS 20

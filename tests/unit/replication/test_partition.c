@@ -311,7 +311,7 @@ static void aside_remove(void)
     for (size_t i = 0; i < ARRAY_COUNT(endings); i++) {
         char path[FS_PATH_MAX];
         partition_folder_name(test_folder, UUID_ZERO, endings[i], path);
-        assert_int_equal(log_remove_folder(&fs_real, path), 0);
+        assert_int_equal(partition_folder_remove(&fs_real, path), 0);
     }
 }
 

@@ -1,7 +1,7 @@
 /* The leaders of a mirror and of its source, when the source lacks records. */
 #include "tests/unit/replication/fail_once.h"
 
-#include "replication/log/cleanup/log_purges.h"
+#include "replication/log/log_purges.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_mirror.h"
 #include "replication/partition/partition_purges.h"
@@ -174,7 +174,7 @@ static int remove_stray(void *arg, const char *name)
     if (strstr(name, "-stray") == NULL)
         return 0;
     ++*(int *)arg;
-    return log_remove_folder(&fs_real, path);
+    return partition_folder_remove(&fs_real, path);
 }
 
 /* Lets the follower fetch until it has the leader's log. Returns the lowest end that it had. */

@@ -1,6 +1,6 @@
 #include "replicas_fixture.h"
 
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 static enum error_code read_near(struct replica *r, const int32_t *near, int count, int64_t *size,
                                  int32_t *better)

@@ -7,7 +7,7 @@
 
 #include "replication/log/log_internal.h"
 #include "replication/partition/partition_internal.h"
-#include "replication/replicas_internal.h"
+#include "replication/replicas/replicas_internal.h"
 
 static struct partition any_partition;
 

@@ -1,6 +1,6 @@
 #include "replicas_fixture.h"
-#include "replication/purges.h"
-#include "replication/strays.h"
+#include "replication/replicas/purges.h"
+#include "replication/replicas/strays.h"
 #include "tests/unit/await.h"
 
 /* --- acks --- */

@@ -4,10 +4,10 @@
 
 #include <inttypes.h>
 
-#include "replication/replicas_internal.h"
-#include "replication/upkeep/first_read.h"
-#include "replication/upkeep/scrub.h"
-#include "replication/upkeep/scrubber.h"
+#include "replication/replicas/reads/first_read.h"
+#include "replication/replicas/replicas_internal.h"
+#include "replication/replicas/scrubber.h"
+#include "replication/scrub/scrub.h"
 
 /* --- Decisions --- */
 

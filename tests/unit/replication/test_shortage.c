@@ -5,7 +5,7 @@
 #include "tests/unit/await.h"
 
 #include "replication/log/log_internal.h"
-#include "replication/replicas_internal.h"
+#include "replication/replicas/replicas_internal.h"
 
 #define PARTITIONS 3
 

@@ -1,6 +1,6 @@
 /* A disk stalls for a while. Work that does not need the disk goes on. */
 #include "replicas_fixture.h"
-#include "replication/upkeep/shelf.h"
+#include "replication/replicas/shelf.h"
 #include "tests/unit/await.h"
 
 static void produce_and_wait(struct replicas *rs, struct replica *r)

@@ -1,5 +1,5 @@
 /* A topic's counters while its replicas come and go. */
-#include "replication/traffic.h"
+#include "replication/replicas/traffic.h"
 #include "tests/unit/unit.h"
 
 static const struct uuid TOPIC = {{1}};

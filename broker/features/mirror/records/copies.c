@@ -8,7 +8,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
-#include "replication/reads.h"
+#include "replication/replicas/reads/reads.h"
 
 #define TICK_MS   50
 #define NOTES_MAX 10000 /* in one command */

@@ -8,8 +8,8 @@
 #include "coord/image/image_mirrors.h"
 #include "coord/metadata/command.h"
 #include "proto/base/map.h"
-#include "replication/mirroring.h"
 #include "replication/partition/fetcher.h"
+#include "replication/replicas/mirroring.h"
 
 /* Kafka serves one request of a connection at a time. With two connections to each broker, it reads
  * for one while the other's records are written here. */

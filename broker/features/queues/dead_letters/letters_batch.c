@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#include "replication/whole_reads.h"
+#include "replication/replicas/reads/whole_reads.h"
 
 #define BATCH_BYTES (1 << 20) /* no further letter is added after this size */
 

@@ -3,7 +3,7 @@
 
 #include "proto/base/vec.h"
 #include "replication/queues/letter.h"
-#include "replication/replicas.h"
+#include "replication/replicas/replicas.h"
 
 struct letters_batch {
     struct letter_terms terms;

@@ -4,7 +4,7 @@
 #include "broker/core/net/net.h"
 #include "broker/subsystem.h"
 #include "proto/base/work_queue.h"
-#include "replication/replicas.h"
+#include "replication/replicas/replicas.h"
 
 static inline struct work_queue *folder_work(const struct services *s, struct uuid topic_id,
                                              int32_t partition)

@@ -9,7 +9,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "replication/queues/state_partition.h"
-#include "replication/whole_reads.h"
+#include "replication/replicas/reads/whole_reads.h"
 
 #define TAIL_BYTES    (2 << 20)
 #define PIECE_BYTES   (1 << 20) /* of one read */

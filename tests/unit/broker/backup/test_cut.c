@@ -24,7 +24,7 @@ static int64_t kept(enum txn_state state, int8_t version, int64_t cleaned, const
 {
     struct backup_file metadata = {.taken_ms = TAKEN_MS, .next_producer_id = 2};
     struct backup_log log = {.cleaned_offset = cleaned, .own_epoch = witness.own_epoch};
-    struct cut cut = {
+    struct backup_cut cut = {
         .metadata = &metadata, .log = &log, .end_before = witness.end_before, .same_node = true};
     struct txn *t = txn_new(SLICE("t"));
     t->producer_id = 1;

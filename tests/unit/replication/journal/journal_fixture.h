@@ -8,10 +8,10 @@
 
 #include "proto/base/clock.h"
 #include "replication/journal/format.h"
-#include "replication/journal/writer.h"
 #include "replication/log/log_journal.h"
-#include "replication/recovering.h"
-#include "replication/replicas_internal.h"
+#include "replication/replicas/recovering.h"
+#include "replication/replicas/replicas_internal.h"
+#include "replication/replicas/writer.h"
 #include "tests/unit/replication/fail_once.h"
 #include "tests/unit/replication/replicas_fixture.h"
 

@@ -1,10 +1,10 @@
 /* Small appends that wait in memory, with real threads, a killed process and power cuts. */
 #include "replication/copy/live_dir.h"
 #include "replication/journal/ring.h"
+#include "replication/log/log_doubt.h"
 #include "replication/log/log_internal.h"
-#include "replication/log/recovery/log_doubt.h"
-#include "replication/reads.h"
-#include "replication/upkeep/first_read.h"
+#include "replication/replicas/reads/first_read.h"
+#include "replication/replicas/reads/reads.h"
 #include "tests/unit/replication/journal/journal_fixture.h"
 
 /* How many bytes of the first partition its first file lacks. */
@@ -310,7 +310,7 @@ static int64_t copy_end(struct live_dir *d)
     live_dir_free(d);
     copy = (struct log_copy){.fs = &fs_real, .from = to, .topic_id = topic_t};
     assert_int_equal(log_copy(&copy, &copied), 0);
-    assert_int_equal(log_remove_folder(&fs_real, to), 0);
+    assert_int_equal(partition_folder_remove(&fs_real, to), 0);
     return copied.end_offset;
 }
 

@@ -12,6 +12,7 @@
 
 #include "proto/base/logging.h"
 #include "proto/records.h"
+#include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_internal.h"
 #include "tests/unit/unit.h"
 
@@ -176,7 +177,7 @@ static inline int stray_found(void *arg, const char *name)
     strays->count++;
     snprintf(strays->last, sizeof(strays->last), "%.*s%s", (int)(own - test_folder), test_folder,
              name);
-    return strays->remove ? log_remove_folder(&fs_real, strays->last) : 0;
+    return strays->remove ? partition_folder_remove(&fs_real, strays->last) : 0;
 }
 
 static inline struct strays strays_of(bool remove)
@@ -193,7 +194,7 @@ static inline int folder_teardown(void **state)
     (void)state;
     file_cache_unref(faults.fs.files);
     (void)strays_of(true);
-    return log_remove_folder(&fs_real, test_folder);
+    return partition_folder_remove(&fs_real, test_folder);
 }
 
 #define LOG_TEST(name) TEST_WITH(name, folder_setup, folder_teardown)

@@ -38,12 +38,12 @@ TEST(a_jump_that_is_put_right_never_counts)
 TEST(a_stamp_waits_with_steps_back_too)
 {
     struct age_clock c = {0};
-    assert_int_equal(stamp_clock_ms(&c, 0, WALL_MS), WALL_MS);
-    assert_int_equal(stamp_clock_ms(&c, 10, WALL_MS - 30000), WALL_MS - 30000);
-    assert_int_equal(stamp_clock_ms(&c, 20, WALL_MS - YEAR_MS), WALL_MS - 30000 + 10);
-    assert_int_equal(stamp_clock_ms(&c, 30, WALL_MS + YEAR_MS), WALL_MS - 30000 + 20);
-    assert_int_equal(stamp_clock_ms(&c, 40, WALL_MS), WALL_MS); /* the clock was corrected */
+    assert_int_equal(age_clock_stamp_ms(&c, 0, WALL_MS), WALL_MS);
+    assert_int_equal(age_clock_stamp_ms(&c, 10, WALL_MS - 30000), WALL_MS - 30000);
+    assert_int_equal(age_clock_stamp_ms(&c, 20, WALL_MS - YEAR_MS), WALL_MS - 30000 + 10);
+    assert_int_equal(age_clock_stamp_ms(&c, 30, WALL_MS + YEAR_MS), WALL_MS - 30000 + 20);
+    assert_int_equal(age_clock_stamp_ms(&c, 40, WALL_MS), WALL_MS); /* the clock was corrected */
     int64_t now_ms = HOUR_MS + 50;
-    assert_int_equal(stamp_clock_ms(&c, 50, WALL_MS - YEAR_MS), WALL_MS + 10);
-    assert_int_equal(stamp_clock_ms(&c, now_ms, WALL_MS - YEAR_MS), WALL_MS - YEAR_MS);
+    assert_int_equal(age_clock_stamp_ms(&c, 50, WALL_MS - YEAR_MS), WALL_MS + 10);
+    assert_int_equal(age_clock_stamp_ms(&c, now_ms, WALL_MS - YEAR_MS), WALL_MS - YEAR_MS);
 }

@@ -1,6 +1,6 @@
 #include "replication/log/cleanup/compact.h"
 #include "replication/log/cleanup/compact_internal.h"
-#include "replication/log/cleanup/log_purges.h"
+#include "replication/log/log_purges.h"
 #include "tests/unit/replication/fail_once.h"
 
 #define RECORDS_MAX 512

@@ -3,9 +3,9 @@
 #include "log_fixture.h"
 
 #include "proto/base/crc32c.h"
+#include "replication/log/log_doubt.h"
 #include "replication/log/recovery/index_audit.h"
-#include "replication/log/recovery/log_doubt.h"
-#include "replication/upkeep/scrub.h"
+#include "replication/scrub/scrub.h"
 
 #define ROUNDS      9
 #define START       2
@@ -241,7 +241,7 @@ static void try_damage(const struct file *file, struct slice bytes, int64_t at, 
     bool records = log_parse_name(file->name, ".log", &base);
     snprintf(doing, sizeof(doing), "%s size=%zu at=%d bit=%d stop=%d", file->name, bytes.size,
              (int)at, bit, how);
-    assert_int_equal(log_remove_folder(&fs_real, test_folder), 0);
+    assert_int_equal(partition_folder_remove(&fs_real, test_folder), 0);
     assert_int_equal(fs_real.make_dir(NULL, test_folder), 0);
     FOR_EACH (other, whole.files, whole.count)
         if (other != file || bytes.data != NULL)
@@ -312,7 +312,7 @@ LOG_TEST(no_damage_to_one_file_gives_a_wrong_answer)
     end = log_end_offset(log);
     log_close(log);
     log = reopen(&config, true, end);
-    assert_true(log->segments.count >= 3 && !log->reindexed);
+    assert_true(log->segments.count >= 3 && !log->recovery.reindexed);
     ask(log, &right);
     log_close(log);
     int step = getenv("EVERY_BIT") != NULL ? 1 : 67;

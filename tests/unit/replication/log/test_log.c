@@ -371,7 +371,7 @@ LOG_TEST(timestamps_are_found_by_record)
         assert_int_equal(log_find_timestamp(log, 0, 200, &offset, &time, &epoch), ERR_NONE);
         assert_int_equal(offset, 33);
         log_close(log);
-        assert_int_equal(log_remove_folder(&fs_real, test_folder), 0);
+        assert_int_equal(partition_folder_remove(&fs_real, test_folder), 0);
     }
 }
 

@@ -37,7 +37,7 @@ static void fill(int32_t epoch)
 static void begin(int change_at)
 {
     struct log_config config = small_segments();
-    assert_int_equal(log_remove_folder(&fs_real, test_folder), 0);
+    assert_int_equal(partition_folder_remove(&fs_real, test_folder), 0);
     snprintf(target, sizeof(target), "%s-copy", test_folder);
     source = open_new(&config);
     reads_left = change_at;
@@ -62,7 +62,7 @@ static int copy(struct log_copied *out)
     assert_int_equal(log_size_bytes(log), out->bytes);
     read_all(log, log_start_offset(log), 1000);
     log_close(log);
-    return log_remove_folder(&fs_real, target);
+    return partition_folder_remove(&fs_real, target);
 }
 
 static void replace_records(void)

@@ -442,7 +442,7 @@ LOG_TEST(power_cut_at_any_flush_keeps_what_was_flushed)
         assert_int_equal(log_epoch_at(log, flushed - 1), 9);
         read_all(log, 0, 999);
         log_close(log);
-        assert_int_equal(log_remove_folder(&fs_real, test_folder), 0);
+        assert_int_equal(partition_folder_remove(&fs_real, test_folder), 0);
         faults.synced_count = 0;
     }
 }

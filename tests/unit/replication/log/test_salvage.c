@@ -1,6 +1,6 @@
 #include "log_fixture.h"
 
-#include "replication/log/recovery/log_doubt.h"
+#include "replication/log/log_doubt.h"
 
 #define BATCHES 60
 #define END     (2 * BATCHES)
@@ -12,7 +12,7 @@ static int64_t bases[8], batch_bytes, segments;
 static void write_log(void)
 {
     struct log *log;
-    assert_int_equal(log_remove_folder(&fs_real, test_folder), 0);
+    assert_int_equal(partition_folder_remove(&fs_real, test_folder), 0);
     (void)strays_of(true);
     config = small_segments();
     assert_int_equal(log_open(test_folder, &faults.fs, &config, UUID_ZERO, false, 0, 1000, &log),
@@ -148,7 +148,7 @@ LOG_TEST(salvage_opens_what_peek_tells_and_keeps_the_rest)
     write_log();
     expect_salvage(END, 1);
     assert_int_equal(strays_of(false).count, 0);
-    assert_int_equal(log_remove_folder(&fs_real, test_folder), 0);
+    assert_int_equal(partition_folder_remove(&fs_real, test_folder), 0);
     expect_salvage(0, -1);
 }
 
@@ -200,7 +200,7 @@ LOG_TEST(a_follower_takes_a_gap_only_if_the_batch_after_it_fits)
     log = reopen(&config, false, 0); /* it is no damage to the last batch's offset */
     assert_int_equal(log_end_offset(log), 12);
     log_close(log);
-    assert_int_equal(log_remove_folder(&fs_real, test_folder), 0);
+    assert_int_equal(partition_folder_remove(&fs_real, test_folder), 0);
     config.compact_enabled = true;
     log = open_new(&config);
     assert_int_equal(offer_gap(log, 0, 0), 12);

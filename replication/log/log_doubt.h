@@ -1,0 +1,38 @@
+/*
+ * What a log does about signs of damage while it is open. It repairs nothing itself: it marks
+ * segments as suspects, and the scrubber reads those at once.
+ *
+ * Lock: the log's.
+ */
+#pragma once
+
+#include "replication/log/log.h"
+
+/* Whether a read has found a suspect since the last call. */
+bool log_take_suspicion(struct log *log);
+
+/* Whether recovery had to use the header of a damaged batch. The producer state, the aborted
+ * transactions and the timestamps may be wrong then, and nothing may be answered from them. */
+bool log_is_doubted(const struct log *log);
+/* That batch is repaired, or there is no better copy to wait for. */
+void log_end_doubt(struct log *log);
+
+/* Notes in the log's folder that acknowledged records may be missing. After the next crash, the log
+ * would look whole without that. The note is not synced. 0 or -errno. */
+int log_note_loss(struct log *log) MUST_CHECK;
+bool log_has_loss(const struct log *log);
+/* Removes the note, if there is one. The log is known to be complete again. */
+void log_forget_loss(struct log *log);
+
+/* A follower does not get past `offset`. The next read from there is checked (first_read.h). */
+void log_doubt_offset(struct log *log, int64_t offset);
+
+/* Shortens a leader's answer to what comes before a gap, if this log was never compacted. The topic
+ * may have been compacted before this replica was made, or a batch's offset may be damaged, which
+ * no checksum covers. A damaged batch would reach into the next one, or beyond the leader's end. So
+ * a gap is accepted if the next batch is in the answer and fits. Otherwise the answer must begin
+ * with the gap, because a leader checks the batch at which it begins to read, and the batch must
+ * end at or below end_offset_max.
+ *   ERR_CORRUPT_MESSAGE  the answer begins with a gap that is not accepted */
+enum error_code log_refuse_gap(struct log *log, struct slice *records,
+                               int64_t end_offset_max) MUST_CHECK;

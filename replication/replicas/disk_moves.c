@@ -1,0 +1,665 @@
+/* Copies a replica's log to another log folder, and exchanges the two. */
+#include "replication/replicas/disk_moves.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/logging.h"
+#include "replication/log/files/partition_metadata.h"
+#include "replication/log/log_owner.h"
+#include "replication/log/log_purges.h"
+#include "replication/partition/partition_internal.h"
+#include "replication/replicas/folder_health.h"
+#include "replication/replicas/replica_view.h"
+#include "replication/replicas/replicas_internal.h"
+#include "replication/replicas/writer.h"
+#include "replication/scrub/scrub.h"
+
+#define WANTED_MAX   10000 /* requested folders of replicas that do not exist yet */
+#define PIECE_BYTES  (1024 * 1024)
+#define TURN_PIECES  16 /* pieces of one replica to copy and sync before the next one's turn */
+#define NEAR_BYTES   (4 * PIECE_BYTES) /* at most this much is copied while appends wait */
+#define HELD_BYTES   (16 * NEAR_BYTES) /* at most this much is copied while flushes wait */
+#define RETRY_MS     5000
+#define LOOK_MS      50
+#define COPIES_OWNER -2 /* node id of copies, which never lead */
+
+struct move {
+    int dir;                /* constant */
+    struct partition *copy; /* mover's thread only */
+    struct buffer piece;    /* mover's thread only */
+    int64_t started_ms;     /* constant */
+    int64_t retry_ms;       /* mover's thread only: no new try before this time */
+    int64_t behind;         /* mover's thread only: bytes that it lacked at the last look */
+    int64_t size;           /* guarded by the replica's lock, like end_offset */
+    int64_t end_offset;
+};
+
+struct mover {
+    struct replicas *replicas; /* constant */
+    _Atomic int64_t bytes_per_second;
+    pthread_t thread;
+    sem_t work;
+    struct rest rest;
+    _Atomic bool stopping, paused;
+    int64_t pause_us; /* own thread only: the pause that is due for what was copied last */
+};
+
+/* What a replica needs after its turn. */
+enum progress {
+    PROGRESS_NONE,    /* nothing, because it does not move */
+    PROGRESS_MADE,    /* another turn */
+    PROGRESS_AWAITED, /* a pause, because copying failed or the disk is full */
+};
+
+/* --- Requested moves --- */
+
+/* Remembers a log folder for a replica that does not exist yet. */
+static void note_wanted(struct replicas *rs, struct uuid topic_id, int32_t index, int dir)
+{
+    struct replica_key key = replica_key(topic_id, index);
+    mutex_lock(&rs->lock);
+    if (rs->wanted_dirs.count < WANTED_MAX)
+        (void)map_put(&rs->wanted_dirs, MAP_KEY(key), (void *)(intptr_t)(dir + 1));
+    mutex_unlock(&rs->lock);
+}
+
+int moves_take_wanted_dir(struct replicas *rs, struct uuid topic_id, int32_t index)
+{
+    struct replica_key key = replica_key(topic_id, index);
+    mutex_lock(&rs->lock);
+    int dir = (int)(intptr_t)map_remove(&rs->wanted_dirs, MAP_KEY(key)) - 1;
+    mutex_unlock(&rs->lock);
+    return dir;
+}
+
+enum error_code replicas_move(struct replicas *rs, struct uuid topic_id, int32_t index, int dir)
+{
+    if (rs->dirs[dir].failed)
+        return ERR_KAFKA_STORAGE_ERROR;
+    if (!replicas_loaded(rs))
+        return ERR_REPLICA_NOT_AVAILABLE; /* the replica may be in any log folder */
+    struct replica *r = replicas_find(rs, topic_id, index);
+    if (r == NULL) {
+        note_wanted(rs, topic_id, index, dir);
+        return ERR_REPLICA_NOT_AVAILABLE;
+    }
+    mutex_lock(&r->lock);
+    enum error_code err = state_is_open(ENTRY(r)->state) ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
+    if (err == ERR_NONE)
+        ENTRY(r)->wanted_dir = dir == ENTRY(r)->log_dir ? -1 : dir;
+    mutex_unlock(&r->lock);
+    replica_unref(r);
+    if (rs->mover != NULL)
+        CHECK(sem_post(&rs->mover->work) == 0);
+    return err;
+}
+
+bool replica_find_copy(struct replica *r, struct replica_copy *copy)
+{
+    const struct replica_entry *e = ENTRY(r);
+    const struct move *move = e->move;
+    int64_t end = r->partition != NULL ? log_end_offset(r->partition->log)
+                  : loan_hides(e)      ? e->loan.view->log_end_offset
+                                       : 0;
+    bool under_way = move != NULL && move->dir == e->wanted_dir;
+    *copy = (struct replica_copy){.dir = e->wanted_dir, .lag = end};
+    if (under_way) {
+        copy->size = move->size;
+        copy->lag = MAX(end - move->end_offset, (int64_t)0);
+    }
+    return e->wanted_dir >= 0;
+}
+
+void move_free(struct move *move, bool removed)
+{
+    if (move == NULL)
+        return;
+    struct log *log = partition_take_log(move->copy);
+    int err = 0;
+    if (removed)
+        err = log_delete(log);
+    else
+        log_close(log);
+    if (err != 0 && err != -ENOENT) /* -ENOENT: moves_retire() has renamed the folder */
+        LOG_WARN("could not delete the copy of a replica", "topic=%s partition=%d error=\"%s\"",
+                 move->copy->topic, move->copy->index, strerror(-err));
+    partition_free(move->copy);
+    buffer_deinit(&move->piece);
+    free(move);
+}
+
+/* <log dir>/<topic>-<index> */
+static void folder_in(const struct replica_entry *e, int dir, char path[FS_PATH_MAX])
+{
+    snprintf(path, FS_PATH_MAX, "%s/%s-%d", e->owner->dirs[dir].path, e->topic, e->base.index);
+}
+
+static void copy_folder(const struct replica_entry *e, int dir, char path[FS_PATH_MAX])
+{
+    char folder[FS_PATH_MAX];
+    folder_in(e, dir, folder);
+    partition_folder_name(folder, e->base.topic_id, FUTURE_FOLDER, path);
+}
+
+int moves_retire(struct replica_entry *e)
+{
+    char path[FS_PATH_MAX];
+    int err = 0;
+    if (e->move != NULL) {
+        copy_folder(e, e->move->dir, path);
+        err = replica_retire_folder(e, path);
+    }
+    if (err == 0 && e->former_dir >= 0) {
+        folder_in(e, e->former_dir, path);
+        err = replica_retire_folder(e, path);
+        e->former_dir = err == 0 ? -1 : e->former_dir;
+    }
+    return err;
+}
+
+/* --- The copy --- */
+
+static struct move *move_begin(struct replica_entry *e, int dir,
+                               const struct partition_config *config, int64_t cleaned_offset)
+{
+    struct replicas *rs = e->owner;
+    const struct fs *fs = rs->dirs[dir].fs;
+    char path[FS_PATH_MAX];
+    struct log_config log_config = config->log;
+    struct log *log;
+    log_config.cleaned_offset = cleaned_offset;
+    copy_folder(e, dir, path);
+    /* If the copy was begun before a restart, all of it is checked again. */
+    enum error_code err =
+        log_open(path, fs, &log_config, e->base.topic_id, false, 0, clock_wall_ms(), &log);
+    if (err == ERR_CORRUPT_MESSAGE && partition_folder_remove(fs, path) == 0)
+        err = log_open(path, fs, &log_config, e->base.topic_id, false, 0, clock_wall_ms(), &log);
+    if (err != ERR_NONE)
+        return NULL;
+    struct move *move = mem_zalloc(sizeof(*move));
+    move->dir = dir;
+    move->started_ms = clock_monotonic_ms();
+    move->copy = partition_new(COPIES_OWNER, e->base.topic, e->base.topic_id, e->base.index, config,
+                               log, log_start_offset(log));
+    LOG_INFO("moving a replica to another log folder",
+             "topic=%s partition=%d from=%s to=%s end=%" PRId64, e->topic, e->base.index,
+             replica_log_dir(e)->path, rs->dirs[dir].path, log_end_offset(log));
+    return move;
+}
+
+/* The log's answer to a fetch by its copy. */
+struct piece {
+    enum error_code err;
+    struct partition_read read;
+    struct partition_state state;
+};
+
+/* Fetches from the log, like a follower. Returns false if the replica is offline or removed. */
+static bool ask(struct replica_entry *e, struct move *move, struct piece *out) HOLDS(e->base.lock)
+{
+    struct partition *p = e->base.partition;
+    const struct log *copy = move->copy->log;
+    *out = (struct piece){0};
+    if (p == NULL)
+        return false;
+    out->state = p->state;
+    move->behind = log_bytes_between(p->log, log_end_offset(copy), log_end_offset(p->log));
+    out->err = partition_read(p, log_end_offset(copy), log_latest_epoch(copy, NULL),
+                              READ_TO_LOG_END, PIECE_BYTES, true, &out->read);
+    /* The copy is one of this disk's records only, and knows nothing of the store. */
+    out->read.log_start_offset = log_start_offset(p->log);
+    if (out->err == ERR_OFFSET_MOVED_TO_TIERED_STORAGE)
+        out->err = ERR_OFFSET_OUT_OF_RANGE;
+    return true;
+}
+
+static int read_piece(const struct replica_entry *e, struct move *move, struct file_range *range)
+{
+    buffer_clear(&move->piece);
+    if (range->size == 0)
+        return 0;
+    size_t size = (size_t)range->size;
+    uint8_t *to = buffer_reserve(&move->piece, size);
+    int64_t got = e->owner->fs->read(e->owner->fs->arg, (struct fs_file){range->fd}, to, size,
+                                     range->position);
+    range->release(range->owner);
+    move->piece.size = got == (int64_t)size ? size : 0;
+    return got < 0 ? (int)got : got == (int64_t)size ? 0 : -EIO;
+}
+
+/* Appends the answer to the copy; `err` is from read_piece(). Returns the number of bytes, 0 if the
+ * copy has everything, or -errno. */
+static int64_t take(struct move *move, const struct piece *piece, int err)
+{
+    struct partition_effects fx = {0};
+    struct partition *copy = move->copy;
+    enum error_code code = partition_apply(copy, &piece->state, clock_monotonic_ms(), &fx);
+    bool cut = piece->err != ERR_NONE || piece->read.diverging;
+    struct fetched answer = {.error_code = piece->err,
+                             .leader_epoch = copy->state.leader_epoch,
+                             .records = buffer_slice(&move->piece),
+                             .high_watermark = piece->read.high_watermark,
+                             .log_start_offset = piece->read.log_start_offset,
+                             .diverging_epoch =
+                                 piece->read.diverging ? piece->read.diverging_epoch : -1,
+                             .diverging_end_offset = piece->read.diverging_end_offset};
+    if (err == 0 && code == ERR_NONE)
+        code = partition_fetched(copy, &answer, clock_wall_ms(), &fx);
+    if (err == 0 && code != ERR_NONE)
+        err = log_met_full_disk(copy->log) ? -ENOSPC : -EIO;
+    if (err != 0)
+        return err;
+    return cut ? 1 : (int64_t)move->piece.size;
+}
+
+static int64_t copy_piece(struct replica_entry *e, struct move *move)
+{
+    struct piece piece;
+    mutex_lock(&e->base.lock);
+    loan_await_shown(e);
+    bool online = ask(e, move, &piece);
+    uint64_t cuts = e->cuts;
+    mutex_unlock(&e->base.lock);
+    int err = read_piece(e, move, &piece.read.log.range);
+    mutex_lock(&e->base.lock);
+    /* After a truncation the bytes may be those of other records, which do not follow the copy. */
+    bool stale = e->cuts != cuts || loan_hides(e);
+    mutex_unlock(&e->base.lock);
+    return !online ? -ENODEV : stale ? 1 : take(move, &piece, err);
+}
+
+static int sync_copy(const struct move *move)
+{
+    struct log *log = move->copy->log;
+    struct log_flush flush;
+    while (log_flush_begin(log, &flush))
+        if (log_flush_end(log, &flush, log_flush_sync(log, &flush)) != ERR_NONE)
+            return log_met_full_disk(log) ? -ENOSPC : -EIO;
+    return log_is_failed(log) ? -EIO : 0;
+}
+
+/* --- Swapping the log and its copy --- */
+
+/* Keeps flush threads away from the log until flushes_return(). Returns the end offset that is on
+ * disk. No further records count until then. */
+static int64_t flushes_take(struct replica_entry *e)
+{
+    mutex_lock(&e->base.lock);
+    flush_pause(e);
+    loan_await_shown(e);
+    struct partition *p = e->base.partition;
+    int64_t flushed = p != NULL ? log_flushed_end_offset(p->log) : 0;
+    mutex_unlock(&e->base.lock);
+    return flushed;
+}
+
+static void flushes_return(struct replica_entry *e, const char *failed)
+{
+    mutex_lock(&e->base.lock);
+    loan_await_shown(e);
+    if (e->base.partition != NULL && failed != NULL)
+        replica_offline(e, failed);
+    flush_continue(e);
+    mutex_unlock(&e->base.lock);
+}
+
+/* Copies everything that counts and most of what came later, and syncs it. */
+static int come_near(struct replica_entry *e, struct move *move, int64_t flushed)
+{
+    int64_t bytes, copied = 0;
+    do {
+        bytes = copy_piece(e, move);
+        copied += bytes;
+    } while (bytes > 0 && copied < HELD_BYTES &&
+             (move->behind > NEAR_BYTES / 8 || log_end_offset(move->copy->log) < flushed));
+    return bytes < 0 ? (int)bytes : sync_copy(move);
+}
+
+/* Whether the copy has everything that counts, and no other work is going on with the log. */
+static bool may_swap(const struct replica_entry *e, const struct move *move) HOLDS(e->base.lock)
+{
+    const struct log *log = e->base.partition->log;
+    const struct log *copy = move->copy->log;
+    return e->state == REPLICA_ONLINE && !log_is_failed(log) && !log_is_failed(copy) &&
+           !log_is_compacting(log) && e->wanted_dir == move->dir &&
+           log_end_offset(copy) == log_end_offset(log) &&
+           log_start_offset(copy) == log_start_offset(log) &&
+           log_stored_start_offset(copy) >= log_stored_start_offset(log) &&
+           log_flushed_end_offset(copy) >= log_flushed_end_offset(log);
+}
+
+/* Copies the rest and makes the copy the replica's log. Returns the old log, or NULL if this is not
+ * possible now. */
+static struct log *swap(struct replica_entry *e, struct move *move) HOLDS(e->base.lock)
+{
+    struct piece piece;
+    char path[FS_PATH_MAX];
+    const struct log *old = e->base.partition->log;
+    /* Appends go on during this sync. So log_succeed() must find it done. */
+    if (log_purges_copy(move->copy->log, old) != 0)
+        return NULL;
+    int64_t bytes = 1, copied = 0;
+    while (bytes > 0 && copied < NEAR_BYTES) {
+        if (!ask(e, move, &piece))
+            return NULL;
+        bytes = take(move, &piece, read_piece(e, move, &piece.read.log.range));
+        copied += bytes;
+    }
+    if (bytes != 0 || state_is_removed(e->state) || !may_swap(e, move))
+        return NULL;
+    struct log *log = e->base.partition->log;
+    folder_in(e, move->dir, path);
+    int err = log_succeed(move->copy->log, log, path);
+    if (err != 0) {
+        LOG_ERROR("cannot move a replica, its new folder cannot get its name",
+                  "dir=%s error=\"%s\" next=\"it stays where it is\"", path, strerror(-err));
+        e->wanted_dir = -1;
+        return NULL;
+    }
+    e->former_dir = e->log_dir;
+    e->log_dir = move->dir;
+    e->as_closed = false;
+    replica_set_busy(e);
+    e->wanted_dir = -1;
+    return partition_change_log(e->base.partition, partition_take_log(move->copy));
+}
+
+/* Makes the new folder's name durable, then removes the old folder's name, and only then allows new
+ * records to count. 0 or -errno. After an error both folders stay, and the old one has everything
+ * that ever counted. */
+static int settle(struct replica_entry *e, const struct log *now, struct log *before)
+{
+    char retired[FS_PATH_MAX], parent[FS_PATH_MAX];
+    const struct fs *fs = e->owner->fs;
+    int err = log_sync_folder(now);
+    if (err != 0) {
+        log_close(before);
+        return err;
+    }
+    fs_folder_of(log_folder(before), parent);
+    mutex_lock(&e->base.lock);
+    bool there = e->former_dir >= 0; /* false: the replica was removed, and this folder with it */
+    e->former_dir = -1;
+    int old = there ? log_retire(before, retired) : 0;
+    mutex_unlock(&e->base.lock);
+    if (!there)
+        log_close(before);
+    if (there && old == 0)
+        old = fs->sync_dir(fs->arg, parent);
+    flushes_return(e, NULL);
+    if (there && old == 0)
+        old = partition_folder_remove(fs, retired);
+    if (old != 0)
+        LOG_WARN("could not delete where a replica came from", "dir=%s error=\"%s\"", parent,
+                 strerror(-old));
+    return 0;
+}
+
+static void dirs_recount(struct replicas *rs, int from, int to)
+{
+    mutex_lock(&rs->lock);
+    rs->dirs[from].replicas_count--;
+    rs->dirs[to].replicas_count++;
+    mutex_unlock(&rs->lock);
+    writer_hurry(rs->dirs[from].writer);
+    /* Without a checkpoint in the new folder, recovery would read the whole log. */
+    atomic_store(&rs->checkpoint_now, true);
+}
+
+/* Returns true if the replica is in its new folder now. */
+static bool change_places(struct replica_entry *e, struct move *move)
+{
+    int64_t flushed = flushes_take(e);
+    int from = e->log_dir;
+    struct log *before = NULL, *now = NULL;
+    if (come_near(e, move, flushed) == 0) {
+        mutex_lock(&e->base.lock);
+        /* Another borrower may wait for the flushes, which this thread has. */
+        if (e->loan.kind == LOAN_NONE && e->base.partition != NULL) {
+            loan_begin(e, LOAN_SHARED);
+            before = swap(e, move);
+            loan_end(e);
+        }
+        now = before != NULL ? e->base.partition->log : NULL;
+        if (before != NULL)
+            e->move = NULL;
+        mutex_unlock(&e->base.lock);
+    }
+    if (before == NULL) {
+        flushes_return(e, NULL);
+        return false;
+    }
+    dirs_recount(e->owner, from, move->dir);
+    int err = settle(e, now, before);
+    if (err != 0)
+        flushes_return(e, strerror(-err));
+    else
+        LOG_INFO("moved a replica to another log folder", "topic=%s partition=%d to=%s ms=%" PRId64,
+                 e->topic, e->base.index, e->owner->dirs[move->dir].path,
+                 clock_monotonic_ms() - move->started_ms);
+    move_free(move, false);
+    return true;
+}
+
+/* --- One replica's turn --- */
+
+/* What the replica's lock guards, read at the start of its turn. */
+struct turn {
+    int wanted_dir;
+    bool online;
+    struct partition_config config;
+    int64_t cleaned_offset;
+};
+
+static struct turn turn_of(struct replica_entry *e)
+{
+    struct turn turn = {0};
+    mutex_lock(&e->base.lock);
+    struct partition *p = e->base.partition;
+    if (e->wanted_dir >= 0 && atomic_load(&e->owner->dirs[e->wanted_dir].failed)) {
+        LOG_ERROR("a replica's new log folder failed, it stays where it is",
+                  "topic=%s partition=%d dir=%s", e->topic, e->base.index,
+                  e->owner->dirs[e->wanted_dir].path);
+        e->wanted_dir = -1;
+    }
+    turn.wanted_dir = state_is_removed(e->state) ? -1 : e->wanted_dir;
+    turn.online = p != NULL && p->role != PARTITION_NONE;
+    if (p != NULL) {
+        turn.config = p->config;
+        turn.cleaned_offset = log_cleaned_offset(p->log);
+    }
+    mutex_unlock(&e->base.lock);
+    return turn;
+}
+
+/* Returns false if the replica was removed meanwhile. It must not get a new copy then. */
+static bool move_set(struct replica_entry *e, struct move *move)
+{
+    mutex_lock(&e->base.lock);
+    bool may = !state_is_removed(e->state) || move == NULL;
+    if (may)
+        e->move = move;
+    mutex_unlock(&e->base.lock);
+    return may;
+}
+
+static void note_copied(struct replica_entry *e, struct move *move)
+{
+    int64_t size = log_size_bytes(move->copy->log), end = log_end_offset(move->copy->log);
+    mutex_lock(&e->base.lock);
+    move->size = size;
+    move->end_offset = end;
+    mutex_unlock(&e->base.lock);
+}
+
+/* Handles an error. The copy is continued later, or begun again if its log failed. */
+static enum progress could_not(struct replica_entry *e, struct move *move, int err)
+{
+    LOG_WARN("could not copy a replica to another log folder",
+             "topic=%s partition=%d to=%s error=\"%s\" next=\"tried again\"", e->topic,
+             e->base.index, e->owner->dirs[move->dir].path, strerror(-err));
+    move->retry_ms = clock_monotonic_ms() + RETRY_MS;
+    if (err == -ENOSPC) {
+        reserve_give(e->owner, move->dir);
+    } else if (log_is_failed(move->copy->log)) {
+        dirs_suspect(e->owner, move->dir, err);
+        (void)move_set(e, NULL);
+        move_free(move, false);
+    }
+    return PROGRESS_AWAITED;
+}
+
+static enum progress copy_on(struct mover *m, struct replica_entry *e, struct move *move)
+{
+    int64_t started_us = clock_monotonic_us(), copied = 0, bytes = 1;
+    for (int i = 0; i < TURN_PIECES && bytes > 0 && !atomic_load(&m->stopping); i++) {
+        bytes = copy_piece(e, move);
+        copied += MAX(bytes, (int64_t)0);
+    }
+    int err = bytes < 0 ? (int)bytes : sync_copy(move);
+    note_copied(e, move);
+    if (err != 0)
+        return could_not(e, move, err);
+    m->pause_us = scrub_pause_us(copied, clock_monotonic_us() - started_us,
+                                 atomic_load(&m->bytes_per_second));
+    if (move->behind >= NEAR_BYTES)
+        return PROGRESS_MADE;
+    return change_places(e, move) ? PROGRESS_NONE : PROGRESS_AWAITED;
+}
+
+static void give_up(struct replica_entry *e, int dir)
+{
+    LOG_ERROR("cannot make a replica's copy, it stays where it is", "topic=%s partition=%d to=%s",
+              e->topic, e->base.index, e->owner->dirs[dir].path);
+    dirs_suspect(e->owner, dir, -EIO);
+    mutex_lock(&e->base.lock);
+    if (e->wanted_dir == dir)
+        e->wanted_dir = -1;
+    mutex_unlock(&e->base.lock);
+}
+
+static enum progress turn(struct mover *m, struct replica_entry *e)
+{
+    struct turn t = turn_of(e);
+    struct move *move = e->move; /* only this thread sets it */
+    if (move != NULL && move->dir != t.wanted_dir) {
+        (void)move_set(e, NULL);
+        move_free(move, true);
+        move = NULL;
+    }
+    if (t.wanted_dir < 0)
+        return PROGRESS_NONE;
+    if (!t.online || atomic_load(&e->owner->dirs[t.wanted_dir].full))
+        return PROGRESS_AWAITED;
+    if (move == NULL) {
+        move = move_begin(e, t.wanted_dir, &t.config, t.cleaned_offset);
+        if (!move_set(e, move)) {
+            move_free(move, true);
+            return PROGRESS_NONE;
+        }
+    }
+    if (move == NULL) {
+        give_up(e, t.wanted_dir);
+        return PROGRESS_NONE;
+    }
+    return move->retry_ms <= clock_monotonic_ms() ? copy_on(m, e, move) : PROGRESS_AWAITED;
+}
+
+/* --- All replicas --- */
+
+static void consider(void *arg, struct replica *r)
+{
+    struct replica_keys *moving = arg;
+    mutex_lock(&r->lock);
+    bool is = ENTRY(r)->wanted_dir >= 0 || ENTRY(r)->move != NULL;
+    mutex_unlock(&r->lock);
+    if (is)
+        vec_push(&moving->keys, replica_key(r->topic_id, r->index));
+}
+
+/* Pauses as long as the rate requires. The pause ends early if the rate is changed. */
+static void rest_by_rate(struct mover *m)
+{
+    int64_t rate = atomic_load(&m->bytes_per_second);
+    for (int64_t left_ms = m->pause_us / 1000; left_ms > 0; left_ms -= LOOK_MS)
+        if (atomic_load(&m->bytes_per_second) != rate || rest_for(&m->rest, MIN(left_ms, LOOK_MS)))
+            break;
+    m->pause_us = 0;
+    while (atomic_load(&m->paused) && !rest_for(&m->rest, LOOK_MS))
+        continue;
+}
+
+/* Gives every moving replica a turn. Returns PROGRESS_MADE if any replica needs another turn at
+ * once, else PROGRESS_AWAITED if any needs a pause. */
+static enum progress turns(struct mover *m)
+{
+    struct replica_keys moving = {0};
+    enum progress most = PROGRESS_NONE;
+    replicas_each(m->replicas, consider, &moving);
+    FOR_EACH (key, moving.keys.items, (ptrdiff_t)moving.keys.count) {
+        struct replica *r = atomic_load(&m->stopping)
+                                ? NULL
+                                : replicas_find(m->replicas, key->topic_id, key->index);
+        enum progress p = r != NULL ? turn(m, ENTRY(r)) : PROGRESS_NONE;
+        if (most != PROGRESS_MADE && p != PROGRESS_NONE)
+            most = p;
+        replica_unref(r);
+        rest_by_rate(m); /* no reference is held during this pause */
+    }
+    vec_deinit(&moving.keys);
+    return most;
+}
+
+static void mover_run(void *arg)
+{
+    struct mover *m = arg;
+    while (!atomic_load(&m->stopping)) {
+        enum progress p = turns(m);
+        if (p == PROGRESS_AWAITED)
+            (void)rest_for(&m->rest, LOOK_MS);
+        else if (p == PROGRESS_NONE)
+            semaphore_wait(&m->work, 1);
+    }
+}
+
+struct mover *mover_start(struct replicas *rs, const struct mover_options *options)
+{
+    if (rs->dirs_count < 2)
+        return NULL;
+    struct mover *m = mem_zalloc(sizeof(*m));
+    m->replicas = rs;
+    m->bytes_per_second = options->bytes_per_second > 0 ? options->bytes_per_second : INT64_MAX;
+    rest_init(&m->rest);
+    CHECK(sem_init(&m->work, 0, 0) == 0);
+    CHECK(thread_start(&m->thread, &BACKGROUND, "mover", mover_run, m) == 0);
+    return m;
+}
+
+void replicas_set_move_rate(struct replicas *rs, int64_t bytes_per_second)
+{
+    if (rs->mover != NULL)
+        atomic_store(&rs->mover->bytes_per_second, bytes_per_second);
+}
+
+void replicas_pause_moves(struct replicas *rs, bool paused)
+{
+    if (rs->mover != NULL)
+        atomic_store(&rs->mover->paused, paused);
+}
+
+void mover_stop(struct mover *m)
+{
+    if (m == NULL)
+        return;
+    atomic_store(&m->stopping, true);
+    rest_end(&m->rest);
+    CHECK(sem_post(&m->work) == 0);
+    pthread_join(m->thread, NULL);
+    rest_deinit(&m->rest);
+    sem_destroy(&m->work);
+    free(m);
+}

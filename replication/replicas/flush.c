@@ -1,0 +1,191 @@
+/*
+ * Group commit. A partition has one flush at a time, and what is appended meanwhile waits for the
+ * next one. Each log folder has threads that flush several partitions in parallel. Small flushes go
+ * to the folder's journal instead, which takes all that wait at once (writer.h).
+ */
+#include <string.h>
+#include <time.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/mutant.h"
+#include "proto/base/wakeup.h"
+#include "replication/log/log_journal.h"
+#include "replication/replicas/replicas_internal.h"
+#include "replication/replicas/writer.h"
+
+static void flush_run(void *entry);
+
+/* Takes over a reference. The replica stays in its log folder until the flush has ended. */
+static void give_to_threads(void *entry)
+{
+    work_queue_add(replica_log_dir(entry)->flushers, flush_run, entry);
+}
+
+bool flush_is_due(const struct replica_entry *e)
+{
+    const struct log *log = partition_log(e->base.partition);
+    if (e->state == REPLICA_REPLACING)
+        return false;
+    if (log_start_is_behind(log))
+        return true;
+    if (log_flushed_end_offset(log) >= log_end_offset(log))
+        return false;
+    return !e->write_caching || log_flush_is_due(log, clock_monotonic_ms() - e->flushed_ms);
+}
+
+void flush_queue(struct replica_entry *e)
+{
+    e->dirty = e->flush != FLUSH_IDLE; /* the next flush follows the one that is under way */
+    if (e->dirty)
+        return;
+    e->flush = FLUSH_RUNNING;
+    atomic_fetch_add(&e->refs, 1); /* the queue's reference */
+    if (e->base.partition == NULL || !writer_take(replica_log_dir(e)->writer, e))
+        wakeup(give_to_threads, e);
+}
+
+static void flush_ended(struct replica_entry *e)
+{
+    CHECK(e->flush == FLUSH_RUNNING || e->flush == FLUSH_LAST);
+    e->flush = e->flush == FLUSH_LAST ? FLUSH_PAUSED : FLUSH_IDLE;
+}
+
+void flush_await(struct replica_entry *e, enum flush_state state)
+{
+    while (e->flush != state) {
+        mutex_unlock(&e->base.lock);
+        nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL);
+        mutex_lock(&e->base.lock);
+    }
+}
+
+void flush_pause(struct replica_entry *e)
+{
+    e->flush = e->flush == FLUSH_IDLE ? FLUSH_PAUSED : FLUSH_LAST;
+    flush_await(e, FLUSH_PAUSED);
+}
+
+void flush_continue(struct replica_entry *e)
+{
+    CHECK(e->flush == FLUSH_PAUSED);
+    e->flush = FLUSH_IDLE;
+    if (e->state == REPLICA_FAILING)
+        replica_offline(e, "flush");
+    else if (state_is_open(e->state) && (e->dirty || flush_is_due(e)))
+        flush_queue(e);
+}
+
+static void follower_flushed(const struct replica_entry *e, const struct partition *p)
+{
+    const struct replicas_callbacks *callbacks = &e->owner->options.callbacks;
+    if (callbacks->follower_flushed != NULL)
+        callbacks->follower_flushed(callbacks->arg, partition_leader(p), e->base.topic_id,
+                                    e->base.index);
+}
+
+void flush_finish(struct replica_entry *e, struct log_flush *flush, int sync_error, bool holds)
+{
+    struct partition *p = e->base.partition;
+    struct partition_effects fx = {0};
+    if (loan_hides(e)) {
+        e->loan.flush = memcpy(mem_alloc(sizeof(*flush)), flush, sizeof(*flush));
+        e->loan.flush_error = sync_error;
+        return;
+    }
+    flush_ended(e);
+    e->flushed_ms = clock_monotonic_ms();
+    if (p == NULL) { /* the replica was removed meanwhile */
+        /* The shelf syncs the log again, but the kernel reports a lost write only once. */
+        if (sync_error != 0 && e->shelved == SHELF_GOING && e->left != NULL)
+            (void)!log_flush_end(partition_log(e->left), flush, sync_error);
+        else
+            log_flush_drop(flush);
+        return;
+    }
+    enum error_code err = log_flush_end(partition_log(p), flush, sync_error);
+    if (log_is_failed(partition_log(p)) || e->state == REPLICA_FAILING) {
+        replica_offline(e, sync_error < 0 ? strerror(-sync_error) : "flush");
+        return;
+    }
+    log_hold_appends(partition_log(p), holds && !e->write_caching);
+    if (partition_role(p) == PARTITION_LEADER) {
+        partition_flushed(p, clock_monotonic_ms(), &fx);
+        waiters_wake_low_watermark(e, partition_low_watermark(p));
+    } else {
+        follower_flushed(e, p);
+    }
+    replica_effects(e, &fx);
+    if (err != ERR_NONE && log_met_full_disk(partition_log(p)))
+        reserve_give(e->owner, e->log_dir);
+    /* One flush takes only a few segments, and more may have been closed meanwhile. After an error,
+     * the next tick tries again. */
+    if (err == ERR_NONE && (e->dirty || flush_is_due(e)) && !MUTANT(MUTANT_FLUSH_FORGETS_NEXT))
+        flush_queue(e);
+}
+
+bool flush_write_held(struct replica_entry *e)
+{
+    struct log *log = partition_log(e->base.partition);
+    if (!fs_is_full(log_write_held(log)))
+        return true;
+    reserve_give(e->owner, e->log_dir);
+    return !fs_is_full(log_write_held(log));
+}
+
+/* A flush that `syncs` its segments waits for a later tick if held batches find no room. Within the
+ * sync, that error would take the replica offline. */
+struct log *flush_begin(struct replica_entry *e, struct log_flush *flush, bool syncs)
+{
+    mutex_lock(&e->base.lock);
+    struct partition *p = e->base.partition;
+    e->dirty = loan_hides(e); /* then it is queued again when the loan ends */
+    /* The log stays open during the flush. A replica goes offline only after it, and a removed one
+     * keeps its log until the last reference is gone. */
+    struct log *log = p != NULL ? partition_log(p) : NULL;
+    if (log != NULL && !log_may_journal(log))
+        writer_prepare(replica_log_dir(e)->writer, log);
+    bool any = log != NULL && (!syncs || flush_write_held(e)) && log_flush_begin(log, flush);
+    if (!any) {
+        /* Another thread (a clean stop) has flushed the log already. A follower's fetcher may still
+         * wait for the callback. */
+        flush_ended(e);
+        if (log != NULL && (e->state == REPLICA_FAILING || log_is_failed(log)))
+            replica_offline(e, "flush");
+        else if (log != NULL && partition_role(p) == PARTITION_FOLLOWER)
+            follower_flushed(e, p);
+    }
+    mutex_unlock(&e->base.lock);
+    return any ? log : NULL;
+}
+
+void flush_end(struct replica_entry *e, struct log_flush *flush, int sync_error, bool holds)
+{
+    mutex_lock(&e->base.lock);
+    flush_finish(e, flush, sync_error, holds);
+    mutex_unlock(&e->base.lock);
+}
+
+void flush_pass_on(struct replica_entry *e, struct log_flush *flush)
+{
+    log_flush_drop(flush);
+    atomic_fetch_add(&e->refs, 1); /* the queue's reference */
+    wakeup(give_to_threads, e);
+}
+
+static void flush_run(void *entry)
+{
+    struct replica_entry *e = entry;
+    struct log_dir *dir = replica_log_dir(e);
+    struct log_flush flush = {0};
+    thread_set_role(&FLUSH);
+    struct log *log = flush_begin(e, &flush, true);
+    if (log != NULL) {
+        flush.helpers = e->owner->options.flush_threads / ++dir->flushers_busy - 1;
+        int err = writer_sync_segments(dir->writer, log, &flush);
+        dir->flushers_busy--;
+        wakeups_hold();
+        flush_end(e, &flush, err, false);
+        wakeups_release();
+    }
+    replica_unref(&e->base);
+}

@@ -1,0 +1,22 @@
+/*
+ * How well each log folder works. These functions never touch a disk, and take no lock that is held
+ * during a disk access. Any thread. Folders have the indexes of replicas_dirs_count().
+ */
+#pragma once
+
+#include "replication/disk/figures.h"
+#include "replication/replicas/replicas.h"
+
+struct folder_health replicas_folder_health(struct replicas *rs, int index);
+/* Has a thread of the folder write and sync a few bytes, unless that is under way. */
+void replicas_folder_probe(struct replicas *rs, int index);
+/* New replicas go to an avoided folder only if there is no other. */
+void replicas_folder_avoid(struct replicas *rs, int index, bool avoided);
+/* While this is set, no replica is copied to another log folder. */
+void replicas_pause_moves(struct replicas *rs, bool paused);
+/* Names the folder's replicas, also those that are offline. No lock is held during each(). */
+void replicas_folder_each(struct replicas *rs, int index,
+                          void (*each)(void *arg, struct uuid topic_id, int32_t partition),
+                          void *arg);
+
+struct folder_syncs replicas_folder_syncs(struct replicas *rs, int index);

@@ -1,0 +1,395 @@
+/* See writer.h. A drain has threads of its own, so that the journal's syncs go on meanwhile. */
+#include "replication/replicas/writer.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "proto/base/clock.h"
+#include "proto/base/logging.h"
+#include "proto/base/mutant.h"
+#include "proto/base/wakeup.h"
+#include "replication/journal/costs.h"
+#include "replication/journal/ring.h"
+#include "replication/log/log_journal.h"
+#include "replication/replicas/replicas_internal.h"
+
+#define DISK_SHARE 16   /* the journal takes at most this part of the free space */
+#define UNITS_MIN  256  /* a smaller one is not begun */
+#define RETRY_MS   1000 /* after a drain that found the disk full */
+#define IDLE_MS    3600000
+
+struct taken {
+    struct replica_entry *entry; /* with a reference */
+    struct log_flush flush;
+};
+
+struct writer {
+    struct log_dir *dir; /* constant */
+    struct journal_counts counts;
+    struct rest rest, pausing; /* without work, and between commits */
+    atomic_bool hurried;
+
+    struct mutex lock; /* taken after a replica's lock, or alone */
+    /* Guarded by lock. */
+    struct journal *journal; /* NULL: not open yet; the thread sets it once */
+    struct list queue;
+    struct ring_demand demand;
+    struct costs costs;
+    bool started, demanded, stopping;
+    pthread_t thread;
+
+    /* Only for the thread. */
+    VEC(struct taken) taken; /* the flushes of the next commit */
+    bool draining;
+    struct drain drain;
+    int64_t retry_ms; /* no drain begins before this time */
+    int64_t bytes;    /* the journal's largest size */
+    bool holds;       /* appends may wait in memory */
+    bool gathers;     /* it pauses between commits */
+    /* When `holds` and `gathers` were decided, and the counts then. */
+    int64_t paced_ms, paced_entries, paced_syncs;
+};
+
+static int note(void *dir, int64_t id)
+{
+    return meta_properties_note_journal(dir, id);
+}
+
+struct journal_place writer_place(struct log_dir *dir)
+{
+    int32_t simulated = dir->owner->options.journal.unit;
+    int files = dir->owner->options.open_files_max / dir->owner->dirs_count;
+    return (struct journal_place){.fs = dir->fs,
+                                  .dir = dir->path,
+                                  .unit = simulated > 0 ? simulated : JOURNAL_UNIT,
+                                  .threads = simulated > 0 ? 0 : RING_DRAINERS_MAX,
+                                  .segments_max = (size_t)MAX(files / 2, 1),
+                                  .note = note,
+                                  .arg = dir};
+}
+
+static void wake(void *rest)
+{
+    rest_cut(rest);
+}
+
+/* --- Flushes --- */
+
+static bool pays(const struct writer *w, int64_t bytes)
+{
+    return w->dir->owner->options.journal.bytes > 0 &&
+           costs_favour_journal(w->costs.sync_us, bytes);
+}
+
+static void commit(struct writer *w)
+{
+    int err = journal_commit(w->journal, clock_monotonic_ms());
+    if (err != 0)
+        dirs_suspect(w->dir->owner, (int)(w->dir - w->dir->owner->dirs), err);
+    wakeups_hold();
+    FOR_EACH (t, w->taken.items, (ptrdiff_t)w->taken.count) {
+        if (t + 1 < w->taken.items + w->taken.count)
+            replica_prefetch(t[1].entry);
+        if (err == 0 || MUTANT(MUTANT_FAILED_COMMIT_COUNTS))
+            flush_end(t->entry, &t->flush, 0, w->holds);
+        else
+            flush_pass_on(t->entry, &t->flush);
+    }
+    wakeups_release();
+    FOR_EACH (t, w->taken.items, (ptrdiff_t)w->taken.count)
+        replica_unref(&t->entry->base);
+    vec_clear(&w->taken);
+    int64_t quickest_us = meter_quickest_us(&w->dir->disk.meter, clock_monotonic_us());
+    mutex_lock(&w->lock);
+    costs_limit(&w->costs, quickest_us);
+    mutex_unlock(&w->lock);
+    /* Not by the cost: that cannot rise while the journal takes all flushes. */
+    journal_write_behind(w->journal, costs_sync_bytes(quickest_us));
+}
+
+static void add(struct writer *w, struct replica_entry *e)
+{
+    struct taken t = {.entry = e};
+    if (flush_begin(e, &t.flush, false) == NULL) {
+        replica_unref(&e->base);
+        return;
+    }
+    /* More may have been appended since it was queued. */
+    bool wanted = t.flush.mark != 0 && pays(w, t.flush.end_position - t.flush.position);
+    if (wanted && (journal_add(w->journal, &t.flush) || MUTANT(MUTANT_REFUSED_FLUSH_COUNTS))) {
+        vec_push(&w->taken, t);
+    } else {
+        flush_pass_on(e, &t.flush);
+        replica_unref(&e->base);
+    }
+    if (journal_commit_is_due(w->journal))
+        commit(w);
+}
+
+/* --- Drains --- */
+
+static void check_replica(void *arg, struct replica_entry *e)
+{
+    (void)arg;
+    loan_await_shown(e);
+    if (e->base.partition != NULL) {
+        log_check_journaled(partition_log(e->base.partition));
+        if (log_is_failed(partition_log(e->base.partition)))
+            replica_offline(e, "flush");
+    }
+}
+
+static void drain_end(struct writer *w)
+{
+    w->draining = false;
+    int err = journal_drain_end(w->journal, &w->drain);
+    if (fs_is_full(err)) {
+        reserve_give(w->dir->owner, (int)(w->dir - w->dir->owner->dirs));
+        w->retry_ms = clock_monotonic_ms() + RETRY_MS;
+        writer_hurry(w);
+    } else if (err != 0) {
+        replicas_each_in(w->dir, check_replica, NULL);
+    }
+}
+
+/* Begins, speeds up and ends drains. Returns for how long there is nothing to do about them. */
+static int64_t drains_keep(struct writer *w)
+{
+    if (w->draining && drain_is_done(&w->drain))
+        drain_end(w);
+    if (!w->draining) {
+        int64_t now_ms = clock_monotonic_ms(), due_ms = journal_drain_due_ms(w->journal);
+        if (now_ms < w->retry_ms)
+            return w->retry_ms - now_ms;
+        bool hurried = atomic_exchange(&w->hurried, false) && due_ms != INT64_MAX;
+        if (due_ms > now_ms && !hurried)
+            return MIN(due_ms - now_ms, IDLE_MS);
+        journal_drain_begin(w->journal, &w->drain);
+        w->drain.waiting = &w->rest;
+        atomic_store(&w->drain.awaited, hurried || due_ms == INT64_MIN);
+        w->draining = true;
+    }
+    if (atomic_load(&w->hurried)) /* the next drain cannot begin before this one has ended */
+        atomic_store(&w->drain.awaited, true);
+    if (!drain_help(&w->drain, journal_drainers(w->journal)))
+        drain_end(w);
+    return IDLE_MS;
+}
+
+/* --- A busy folder --- */
+
+static void write_held(void *arg, struct replica_entry *e)
+{
+    (void)arg;
+    if (e->base.partition != NULL)
+        (void)flush_write_held(e); /* the drain meets an error that stays */
+}
+
+/* Returns for how long there is nothing to decide. */
+static int64_t pace_keep(struct writer *w)
+{
+    const struct replicas *rs = w->dir->owner;
+    int64_t now_ms = clock_monotonic_ms(), passed_ms = now_ms - w->paced_ms;
+    if (passed_ms >= RING_PACE_MS) {
+        int64_t entries = atomic_load(&w->counts.of[JOURNAL_ENTRIES]);
+        int64_t syncs = atomic_load(&w->counts.of[JOURNAL_SYNCS]);
+        int64_t rate = (entries - w->paced_entries) * 1000 / passed_ms;
+        bool held = w->holds;
+        w->gathers = costs_favour_pauses(rate, (syncs - w->paced_syncs) * 1000 / passed_ms);
+        w->holds = ring_holds(held, rate, rs->options.journal.holding_rate,
+                              rs->fs->free_bytes(rs->fs->arg, w->dir->path), w->bytes);
+        w->paced_ms = now_ms;
+        w->paced_entries = entries;
+        w->paced_syncs = syncs;
+        atomic_store(&w->counts.of[JOURNAL_HOLDING], w->holds);
+        if (held && !w->holds)
+            replicas_each_in(w->dir, write_held, NULL);
+    }
+    return w->holds || w->gathers ? w->paced_ms + RING_PACE_MS - now_ms : IDLE_MS;
+}
+
+/* --- The thread --- */
+
+static int64_t upkeep(struct writer *w)
+{
+    int64_t pace_ms = pace_keep(w), drains_ms = drains_keep(w);
+    return MIN(pace_ms, drains_ms);
+}
+
+/* After a failure, the next demand tries again. */
+static void open_journal(struct writer *w)
+{
+    struct journal_place place = writer_place(w->dir);
+    struct journal *j;
+    int64_t bytes = MIN(w->dir->owner->options.journal.bytes,
+                        place.fs->free_bytes(place.fs->arg, place.dir) / DISK_SHARE);
+    if (bytes < UNITS_MIN * place.unit || atomic_load(&w->dir->failed))
+        return;
+    int err = journal_open(&place, bytes, &w->counts, &j);
+    if (err != 0) {
+        LOG_WARN("could not begin a journal", "dir=%s reason=\"%s\" next=\"tried again\"",
+                 place.dir, strerror(-err));
+        return;
+    }
+    LOG_INFO("journal begun", "dir=%s bytes=%" PRId64, place.dir, bytes);
+    w->bytes = bytes;
+    w->paced_ms = clock_monotonic_ms();
+    mutex_lock(&w->lock);
+    w->journal = j;
+    mutex_unlock(&w->lock);
+}
+
+static void writer_run(void *arg)
+{
+    struct writer *w = arg;
+    for (bool stopping = false; !stopping;) {
+        struct list waiting, *link;
+        list_init(&waiting);
+        mutex_lock(&w->lock);
+        list_splice(&waiting, &w->queue);
+        bool demanded = w->demanded;
+        w->demanded = false;
+        stopping = w->stopping;
+        mutex_unlock(&w->lock);
+        if (demanded && w->journal == NULL)
+            open_journal(w);
+        int64_t began_us = clock_monotonic_us();
+        bool any = !list_is_empty(&waiting);
+        while ((link = list_pop_front(&waiting)) != NULL) {
+            if (!list_is_empty(&waiting))
+                replica_prefetch(CONTAINER_OF(waiting.next, struct replica_entry, flush_link));
+            add(w, CONTAINER_OF(link, struct replica_entry, flush_link));
+        }
+        if (w->journal != NULL)
+            commit(w);
+        int64_t now_us = clock_monotonic_us();
+        if (any && w->gathers)
+            (void)rest_until(&w->pausing, now_us + costs_pause_us(now_us - began_us));
+        if (!stopping)
+            (void)rest_for(&w->rest, w->journal != NULL ? upkeep(w) : IDLE_MS);
+    }
+    if (w->draining) {
+        (void)drain_help(&w->drain, RING_DRAINERS_MAX);
+        drain_end(w);
+    }
+}
+
+/* --- For other threads --- */
+
+static bool is_open(const struct writer *w) HOLDS(w->lock)
+{
+    return w->journal != NULL && !w->stopping && !journal_is_broken(w->journal);
+}
+
+bool writer_take(struct writer *w, struct replica_entry *e)
+{
+    const struct log *log = partition_log(e->base.partition);
+    if (!log_may_journal(log) || !pays(w, log_unflushed_bytes(log)))
+        return false;
+    mutex_lock(&w->lock);
+    bool taken = is_open(w), first = list_is_empty(&w->queue);
+    if (taken)
+        list_push_back(&w->queue, &e->flush_link);
+    mutex_unlock(&w->lock);
+    if (taken && first)
+        wakeup(wake, &w->rest);
+    return taken;
+}
+
+static void demand(struct writer *w) HOLDS(w->lock)
+{
+    int32_t wanted = w->dir->owner->options.journal.after_flushes;
+    if (w->stopping ||
+        !ring_is_demanded(&w->demand, costs_weight(w->costs.sync_us), wanted, clock_monotonic_ms()))
+        return;
+    w->demanded = true;
+    w->started = w->started || thread_start(&w->thread, &FLUSH, "journal", writer_run, w) == 0;
+    rest_cut(&w->rest);
+}
+
+void writer_prepare(struct writer *w, struct log *log)
+{
+    if (!pays(w, log_unflushed_bytes(log)))
+        return;
+    mutex_lock(&w->lock);
+    if (w->journal == NULL)
+        demand(w);
+    int64_t mark = is_open(w) ? journal_new_mark(w->journal) : 0;
+    mutex_unlock(&w->lock);
+    if (mark != 0)
+        log_join_journal(log, mark);
+}
+
+int writer_sync_segments(struct writer *w, struct log *log, struct log_flush *flush)
+{
+    mutex_lock(&w->lock);
+    costs_sync_began(&w->costs, clock_monotonic_us());
+    mutex_unlock(&w->lock);
+    int err = log_flush_sync(log, flush);
+    bool plain =
+        err == 0 && flush->segments_count == 1 && !flush->first && !flush->epochs && !flush->start;
+    int64_t now_us = clock_monotonic_us(),
+            quickest_us = meter_quickest_us(&w->dir->disk.meter, now_us);
+    mutex_lock(&w->lock);
+    costs_sync_ended(&w->costs, now_us, plain ? flush->end_position - flush->position : 0,
+                     quickest_us);
+    mutex_unlock(&w->lock);
+    return err;
+}
+
+void writer_hurry(struct writer *w)
+{
+    if (!atomic_exchange(&w->hurried, true))
+        rest_cut(&w->rest);
+}
+
+const struct journal_counts *writer_counts(const struct replicas *rs, int dir)
+{
+    return &rs->dirs[dir].writer->counts;
+}
+
+struct writer *writer_new(struct log_dir *dir)
+{
+    struct writer *w = mem_zalloc(sizeof(*w));
+    w->dir = dir;
+    mutex_init(&w->lock);
+    list_init(&w->queue);
+    rest_init(&w->rest);
+    rest_init(&w->pausing);
+    return w;
+}
+
+void writer_stop(struct writer *w)
+{
+    mutex_lock(&w->lock);
+    w->stopping = true;
+    bool started = w->started;
+    mutex_unlock(&w->lock);
+    rest_cut(&w->rest);
+    if (started)
+        pthread_join(w->thread, NULL);
+}
+
+bool writer_close(struct writer *w)
+{
+    if (!w->started || atomic_load(&w->dir->failed))
+        return true; /* a failed folder gets no marker of a clean stop */
+    struct journal_place place = writer_place(w->dir);
+    /* A journal that could not be begun may have left its file or its note. */
+    int err = w->journal != NULL ? journal_close(w->journal) : journal_remove(&place, true);
+    if (err != 0)
+        LOG_ERROR("could not empty the journal of a log folder",
+                  "dir=%s reason=\"%s\" next=\"the next start replays it\"", w->dir->path,
+                  strerror(-err));
+    return err == 0 || w->journal == NULL;
+}
+
+void writer_free(struct writer *w)
+{
+    journal_free(w->journal);
+    vec_deinit(&w->taken);
+    rest_deinit(&w->rest);
+    rest_deinit(&w->pausing);
+    mutex_deinit(&w->lock);
+    free(w);
+}
