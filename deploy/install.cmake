@@ -35,7 +35,7 @@ install(FILES ${CMAKE_BINARY_DIR}/completion.zsh RENAME _millrace
   DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/site-functions)
 
 # The manual keeps its folders, so that its links work.
-install(FILES README.md docker-compose.yml DESTINATION ${CMAKE_INSTALL_DOCDIR})
+install(FILES README.md SECURITY.md docker-compose.yml DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(DIRECTORY docs deploy DESTINATION ${CMAKE_INSTALL_DOCDIR} FILES_MATCHING
   REGEX "\\.(md|svg|webp|properties|json|ya?ml)$"
   REGEX "/deploy/(debian|helm|image|__pycache__)$" EXCLUDE)
