@@ -1,6 +1,6 @@
-"""Make the README's screenshots, from three nodes with made-up orders. It takes two minutes.
+"""Make the manual's screenshots, from three nodes with made-up orders. It takes two minutes.
 
-usage: tests/console/python tests/console/screenshots.py
+usage: tests/console/python tests/console/screenshots.py [tutorial]
 """
 import base64
 import contextlib
@@ -8,6 +8,7 @@ import itertools
 import json
 import math
 import random
+import sys
 import tempfile
 import time
 from collections.abc import Iterator
@@ -15,7 +16,7 @@ from collections.abc import Iterator
 from browser import Tab, chromium, console_url
 from confluent_kafka import Producer
 from kafka_side import member
-from millrace_cluster import ROOT, Cluster
+from millrace_cluster import ROOT, Cluster, until
 
 FOLDER = ROOT / "docs" / "screenshots"
 SIZE = {"width": 1180, "height": 740}
@@ -72,8 +73,30 @@ def shoot_all(tab: Tab, cluster: Cluster) -> None:
     shoot(tab, "map", "dark")
 
 
+def shoot_tutorial() -> None:
+    """The map after steps 3 and 6 of docs/tutorial.md."""
+    with tempfile.TemporaryDirectory() as folder, Cluster(folder, auto_balance="true") as cluster, \
+            chromium() as browser:
+        cluster.up(3).create_topic("orders", 4)
+        tab = Tab(browser, console_url(cluster), viewport=SIZE | {"height": 420})
+        cluster.kill(3)
+        cluster.await_isr("orders", 2)
+        tab.open("map")
+        tab.shows("Down")
+        shoot(tab, "tutorial-down", "light")
+        cluster.start(3)
+        cluster.run("add")
+        until(lambda: len({cluster.leader("orders", index) for index in range(4)}) == 4, 60)
+        tab.page.reload()
+        tab.shows("Broker 4")
+        shoot(tab, "tutorial-grown", "light")
+
+
 def main() -> None:
     FOLDER.mkdir(exist_ok=True)
+    shoot_tutorial()
+    if sys.argv[1:] == ["tutorial"]:
+        return
     with tempfile.TemporaryDirectory() as folder, Cluster(folder) as cluster, chromium() as browser:
         cluster.up(3)
         for name, partitions in TOPICS.items():
