@@ -129,6 +129,15 @@ static void log_intent(const struct partition *p, const struct cut *cut, const c
                  p->index, (long long)cut->offset, end, reason);
 }
 
+/* An emptied log loses its epochs, or the next fetch would name one and be refused again. A tiered
+ * log that is only truncated keeps the producers' state of the records before it. */
+static bool empties_log(const struct partition *p, const struct cut *cut)
+{
+    int64_t first = log_first_base_offset(p->log);
+    return cut->empties || cut->offset < first ||
+           (cut->offset == first && !partition_tier_has_records(p));
+}
+
 static enum error_code set_aside(struct partition *p, const struct cut *cut, char *kept)
 {
     const struct cut_row *row = &ROWS[cut->reason];
@@ -138,7 +147,7 @@ static enum error_code set_aside(struct partition *p, const struct cut *cut, cha
     kept[0] = '\0';
     if (!keeps || p->node_id < 0) /* the copy of a replica that moves to another log folder */
         return ERR_NONE;
-    enum error_code err = log_set_aside(p->log, cut->offset, kept);
+    enum error_code err = log_set_aside(p->log, cut->offset, empties_log(p, cut), kept);
     if (err == ERR_NONE && kept[0] != '\0' && committed && row->word != NULL)
         LOG_ERROR("the leader lacks committed records, what this follower has of them is set aside",
                   "topic=%s partition=%d leader=%d offset=%lld high_watermark=%lld reason=%s "
@@ -152,19 +161,15 @@ static enum error_code set_aside(struct partition *p, const struct cut *cut, cha
     return err;
 }
 
-/* An emptied log loses its epochs, or the next fetch would name one and be refused again. A tiered
- * log that is only truncated keeps the producers' state of the records before it. */
 static enum error_code remove_records(struct partition *p, const struct cut *cut,
                                       struct partition_effects *fx)
 {
-    bool all = cut->empties ||
-               (cut->offset <= log_first_base_offset(p->log) && !partition_tier_has_records(p));
     fx->cut_to = MIN(fx->cut ? fx->cut_to : INT64_MAX, cut->empties ? 0 : cut->offset);
     fx->cut = true;
     if (cut->reason == CUT_TIER_TAIL)
         return log_tail_begin(p->log, cut->start_offset, cut->producers, cut->wall_ms);
-    return all ? log_truncate_fully(p->log, end_after(cut))
-               : log_truncate(p->log, cut->offset, cut->wall_ms);
+    return empties_log(p, cut) ? log_truncate_fully(p->log, end_after(cut))
+                               : log_truncate(p->log, cut->offset, cut->wall_ms);
 }
 
 enum error_code partition_cut(struct partition *p, const struct cut *cut,

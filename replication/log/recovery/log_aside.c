@@ -37,7 +37,7 @@ int log_copy_bytes(const struct fs *fs, struct fs_file from, int64_t position, i
     return err;
 }
 
-/* Copies the batches from `offset` on, if their segment also has earlier batches. */
+/* Copies the batches from `offset` on, because their segment stays in the log. */
 static int copy_end(const struct log *log, struct segment *seg, int64_t offset, const char *aside)
 {
     struct batch_header h;
@@ -70,15 +70,16 @@ static int move_segments(const struct log *log, size_t from, const char *aside)
     return 0;
 }
 
-static enum error_code set_aside(struct log *log, int64_t offset, char aside[FS_PATH_MAX])
+static enum error_code set_aside(struct log *log, int64_t offset, bool empties,
+                                 char aside[FS_PATH_MAX])
 {
     size_t first = log_segment_floor(log, offset);
-    bool within = log->segments.items[first]->base_offset < offset;
+    bool stays = log->segments.items[first]->base_offset < offset || (first == 0 && !empties);
     char parent[FS_PATH_MAX];
     int err = partition_folder_stray(log->fs, log->dir, log->topic_id, aside);
     if (err == 0)
         err = log->fs->make_dir(log->fs->arg, aside);
-    if (err == 0 && within)
+    if (err == 0 && stays)
         err = copy_end(log, log->segments.items[first], offset, aside);
     if (err != 0) { /* there may be a part of a copy */
         if (partition_folder_remove(log->fs, aside) != 0)
@@ -86,7 +87,7 @@ static enum error_code set_aside(struct log *log, int64_t offset, char aside[FS_
         return log_disk_error(log, "set records aside", err);
     }
     fs_folder_of(log->dir, parent);
-    err = move_segments(log, first + within, aside);
+    err = move_segments(log, first + stays, aside);
     if (err == 0)
         err = log->fs->sync_dir(log->fs->arg, aside);
     if (err == 0)
@@ -94,7 +95,8 @@ static enum error_code set_aside(struct log *log, int64_t offset, char aside[FS_
     return err == 0 ? ERR_NONE : log_half_done(log, "set records aside", err);
 }
 
-enum error_code log_set_aside(struct log *log, int64_t offset, char aside[FS_PATH_MAX])
+enum error_code log_set_aside(struct log *log, int64_t offset, bool empties,
+                              char aside[FS_PATH_MAX])
 {
     aside[0] = '\0';
     if (log->failed)
@@ -102,5 +104,6 @@ enum error_code log_set_aside(struct log *log, int64_t offset, char aside[FS_PAT
     if (offset >= log_end_offset(log))
         return ERR_NONE;
     int err = log_leave_journal(log); /* no replay would find a segment that was moved */
-    return err == 0 ? set_aside(log, offset, aside) : log_disk_error(log, "set records aside", err);
+    return err == 0 ? set_aside(log, offset, empties, aside)
+                    : log_disk_error(log, "set records aside", err);
 }

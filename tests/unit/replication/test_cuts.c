@@ -2,6 +2,7 @@
 #include "tests/unit/replication/fail_once.h"
 
 #include <fcntl.h>
+#include <sys/stat.h>
 
 #include "replication/partition/cut.h"
 #include "replication/partition/partition_internal.h"
@@ -112,6 +113,35 @@ LOG_TEST(the_isr_the_store_and_own_records_refuse_as_the_row_says)
         s = scene_of(reason);
         s.p->state.mirror.own_epoch = 5;
         assert_int_equal(play(s) < 0, removes && is(row->own, "NEVER"));
+    }
+}
+
+/* Such a log is only truncated, and goes on in the file of its first segment. */
+LOG_TEST(a_tiered_log_that_is_cut_at_its_first_segment_shares_no_file_with_what_is_set_aside)
+{
+    for (int reason = 0; reason < CUT_REASONS; reason++) {
+        if (!is(ROWS[reason].records, "ALL_ASIDE") && !is(ROWS[reason].records, "COMMITTED_ASIDE"))
+            continue;
+        struct scene s = scene_of(reason);
+        struct partition_effects fx = {0};
+        struct log *log = s.p->log;
+        struct stat kept;
+        char path[FS_PATH_MAX + 32];
+        assert_int_equal(log_truncate_fully(log, s.cut.offset), ERR_NONE);
+        while (log_end_offset(log) < END)
+            append(log, 1, 5);
+        int64_t bytes = log_size_bytes(log);
+        s.p->tier.end_offset = s.cut.offset;
+        assert_int_equal(partition_cut(s.p, &s.cut, &fx), ERR_NONE);
+        append(log, 1, 6);
+        snprintf(path, sizeof(path), "%s/00000000000000000004.log", strays_of(false).last);
+        assert_int_equal(stat(path, &kept), 0);
+        assert_int_equal(kept.st_size, bytes);
+        log_path(log, "00000000000000000004.log", path);
+        assert_int_equal(stat(path, &kept), 0);
+        assert_int_equal(log_delete(partition_take_log(s.p)), 0);
+        partition_free(s.p);
+        strays_of(true);
     }
 }
 
