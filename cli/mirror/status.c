@@ -81,13 +81,28 @@ static int mirror_print(const struct cluster *c, const struct describe_mirrors_m
     return status;
 }
 
+/* A site that another one has taken over from has no mirror that could say so. One of its nodes has
+ * heard it from there, and tells the others. */
+static int two_writers_tell(struct cluster *c)
+{
+    struct cluster_status_request in = {.restart_of = -1, .brief = true};
+    struct cluster_status_response out = {0};
+    int status = cluster_ask(c, NULL, API_CLUSTER_STATUS, 0, &in, &out);
+    FOR_EACH (row, out.causes, status == STATUS_DONE ? out.causes_count : 0)
+        if (slice_equals_text(row->where, MIRROR_OTHER_SITE))
+            return say(STATUS_REFUSED, SLICE_FMT, SLICE_ARG(row->text));
+    return status;
+}
+
 int run_mirror_status(struct cluster *c, const struct args *a)
 {
     struct describe_mirrors_request in = {
         .mirror = slice_from_text(a->words.count > 0 ? a->words.items[0] : NULL),
         .partitions = arg(a, "partitions") != NULL};
-    struct describe_mirrors_response out;
+    struct describe_mirrors_response out = {0};
     int status = mirrors_describe(c, &in, &out);
+    if (out.error_code == ERR_RESOURCE_NOT_FOUND)
+        (void)two_writers_tell(c);
     if (status != STATUS_DONE)
         return status;
     if (out.mirrors_count == 0 && !c->json)
@@ -98,7 +113,9 @@ int run_mirror_status(struct cluster *c, const struct args *a)
         int one = mirror_print(c, m, in.partitions);
         status = MAX(status, one);
     }
-    return status;
+    fflush(stdout);
+    int other = slice_is_null(in.mirror) ? two_writers_tell(c) : STATUS_DONE;
+    return MAX(status, other);
 }
 
 static struct mirror_finding lag_tell(struct cluster *c, const struct describe_mirrors_mirror *m)

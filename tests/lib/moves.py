@@ -155,7 +155,8 @@ class Side:
 
     def delete_mirrors(self):
         for line in self.run("mirror", "status", "--json", status=None).splitlines():
-            self.run("mirror", "delete", json.loads(line)["name"], "--force", "--yes")
+            if line.startswith("{"):  # a site without a mirror may report two writers
+                self.run("mirror", "delete", json.loads(line)["name"], "--force", "--yes")
 
 
 def begin(producer, topic, *values):

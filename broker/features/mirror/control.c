@@ -7,10 +7,9 @@
 #include "broker/features/mirror/actions.h"
 #include "broker/features/mirror/task/pair.h"
 #include "broker/features/mirror/worker.h"
+#include "proto/text/mirror_json.h"
 #include "replication/replicas/mirroring.h"
 #include "replication/replicas/reads/reads.h"
-
-#define OTHER_SITE "the other site" /* the subject of a trouble */
 
 /* A thread for requests, with the task in which they run. */
 struct task_queue {
@@ -113,7 +112,7 @@ void mirror_control_taken_over(struct mirror_control *m, const struct image *img
     mutex_lock(&m->lock);
     m->replaced = image_find_topic(img, first->name)->id;
     m->replacing_epoch = first->own_epoch;
-    troubles_note(m->parts.self->troubles, TROUBLE_CLUSTER, -1, OTHER_SITE, text);
+    troubles_note(m->parts.self->troubles, TROUBLE_CLUSTER, -1, MIRROR_OTHER_SITE, text);
     mutex_unlock(&m->lock);
 }
 
@@ -127,7 +126,7 @@ static void mirror_control_published(void *state, const struct image *img)
     if (m->replacing_epoch != 0 &&
         !is_replaced(image_find_topic_by_id(img, m->replaced), m->replacing_epoch)) {
         m->replacing_epoch = 0;
-        troubles_clear(m->parts.self->troubles, TROUBLE_CLUSTER, -1, OTHER_SITE);
+        troubles_clear(m->parts.self->troubles, TROUBLE_CLUSTER, -1, MIRROR_OTHER_SITE);
     }
     for (size_t i = m->all_workers.count; i-- > 0;) {
         struct mirror_workers *c = m->all_workers.items[i];

@@ -177,9 +177,11 @@ def test_after_a_failover_no_group_waits_and_a_second_writer_is_reported(sites):
     west.said("Both clusters take writes to topic orders")
     east.send("orders", "abc")
     assert "In all, 3 offsets are set aside" in east.mirror("failback", "--dry-run")
-    assert "There are no mirrors" in east.run("mirror", "status")
+    assert "There are no mirrors" in east.run("mirror", "status", status=None)
     assert "Both clusters take writes to topic orders" in west.doctor()
     until(lambda: "both clusters take writes to topic orders" in east.doctor(), 60, "east's word")
+    for named in [], ["west"]:
+        assert "both clusters take writes" in east.run("mirror", "status", *named, status=1)
     until(lambda: "both clusters take writes" in east.run("events"), what="an event")
     east.mirror("failback", "--yes")
     assert "oth clusters" not in east.doctor() + west.doctor()
