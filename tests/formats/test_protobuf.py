@@ -1,5 +1,6 @@
 """Protobuf by examples: printed forms, refusals, changes, indexes and JSON."""
 import base64
+import json
 import re
 
 import pytest
@@ -142,6 +143,21 @@ def test_a_stored_schema_with_a_flaw_is_read_compared_and_imported(driver, parse
     parse(P3 + "import 'old'; message New { M m = 1; }", old=text)
 
 
+@pytest.mark.parametrize("head", [
+    "", "option deprecated = true;", "import 'google/protobuf/descriptor.proto';",
+    "import 'confluent/meta.proto'; option (confluent.file_meta).doc = 'd';"])
+def test_a_name_of_the_schema_counts_before_one_of_descriptor_proto(parse, head):
+    own = P3 + """package google.protobuf; %s message FeatureSet { Edition e = 1; }
+        enum Edition { EDITION_UNKNOWN = 0; MINE = 1; } service UninterpretedOption {}
+        message SymbolVisibility {} enum E { FeatureSetDefaults = 0; }"""
+    for form in "printed", "serialized":
+        schema = parse(parse(own % head).print(form))
+        assert schema.encode({"e": "MINE"}, "FeatureSet") == b"\0\x08\1"
+    user = P3 + "%s message M { google.protobuf.FeatureSet f = 1; }"
+    for imports in head + "import 'own';", "import 'own';" + head:
+        assert parse(user % imports, own=own % "").decode(b"\0\n\2\x08\1") == '{"f":{"e":"MINE"}}'
+
+
 def test_a_file_sees_its_imports_and_their_public_ones(parse):
     text = P3 + "import 'a'; message M { B b = 1; }"
     parse(text, b="message B {}", a="import public 'b';")
@@ -214,7 +230,7 @@ def test_values_without_a_usual_form_are_encoded_as_they_were(parse):
         message M { optional google.protobuf.Value v = 1; map<string, bool> m = 2;
                     optional confluent.type.Decimal d = 3; }""")
     for body, part in [
-            ("0a09 11000000000000f07f", '{"@type":"google.protobuf.Value","number_value":"Inf'),
+            ("0a09 11000000000000f07f", '{"@google.protobuf.Value":{"number_value":"Inf'),
             ("0a02 0805", '"null_value":5'),
             ("1205 0a01ff 1001", '"m":[{"key":{"base64":"/w=="},"value":true}]'),
             ("1a05 0a017b 1002", '"precision":2')]:
@@ -223,6 +239,20 @@ def test_values_without_a_usual_form_are_encoded_as_they_were(parse):
     for holder in "2a", "32":  # a Struct and a ListValue with an unknown field
         with refused("has no such field"):
             schema.encode(schema.decode(bytes.fromhex(f"00 0a04 {holder}02 4801")))
+
+
+@pytest.mark.parametrize("name", ["Value", "Struct", "ListValue"])
+def test_a_struct_may_have_any_keys(parse, name):
+    schema = parse(P3 + """import "google/protobuf/struct.proto";
+        message M { google.protobuf.Struct s = 1; google.protobuf.Value v = 2; }""")
+    name = "google.protobuf." + name
+    for field in "sv":
+        for more in {}, {"number_value": 1}, {"fields": {}}, {"values": []}:
+            value = {field: {"@type": name, **more}}
+            assert json.loads(schema.decode(schema.encode(value))) == value
+        wrapped = {field: {"@google.protobuf.Struct": {"fields": {"@" + name: {}}}}}
+        assert schema.encode(wrapped).count(b"@") == 1
+        assert json.loads(schema.decode(schema.encode(wrapped))) == wrapped
 
 
 def test_indexes_name_the_message(parse):

@@ -14,10 +14,11 @@ struct pb_build {
     size_t steps;
     uint32_t decls_count;
     struct pb_schema *schema;
-    struct pb_file *file;    /* that is being worked on */
-    struct pb_decl *root;    /* the package without a name */
-    struct map symbols;      /* by scope and name */
-    struct buffer key, text; /* for a moment's use */
+    struct pb_file *file;     /* that is being worked on */
+    struct pb_decl *root;     /* the package without a name */
+    struct pb_decl *standard; /* the scope of the files that give way, or NULL */
+    struct map symbols;       /* by scope and name */
+    struct buffer key, text;  /* for a moment's use */
 };
 
 /* build.c */

@@ -222,6 +222,20 @@ static bool has_json(struct pb_item kind)
     return kind.number != VALUE_NULL || (int32_t)kind.value == 0;
 }
 
+/* Whether a Struct could be taken for a message that is shown by its fields. */
+static bool has_fields_key(struct decoder *d, const struct pb_field *f, struct pb_span run)
+{
+    struct slice start = SLICE(PB_FIELDS_KEY_START);
+    bool has = false;
+    for (size_t i = run.first; !has && pb_is_map(f) && i < run.end; i++) {
+        struct pb_item key;
+        pb_release(&d->stack, gather_entry(d, f->target.message, i, &key, &(struct pb_span){0}));
+        has = key.wire == PB_WIRE_SIZED && key.value >= start.size &&
+              memcmp(key.data, start.data, start.size) == 0;
+    }
+    return has;
+}
+
 /* False if the message does not fit its own form. Then it is shown by its fields. */
 static bool show_known(struct decoder *d, const struct pb_message *m, struct pb_span items)
 {
@@ -234,7 +248,8 @@ static bool show_known(struct decoder *d, const struct pb_message *m, struct pb_
         return show_any(d, items);
     if (last > 0 && d->stack.all.items[items.first].number != last)
         return false;
-    if (m->known->form == PB_AS_VALUE && !has_json(pb_last(&d->stack, items)))
+    if (m->known->form == PB_AS_VALUE ? !has_json(pb_last(&d->stack, items))
+                                      : has_fields_key(d, pb_field_find(m, 1), items))
         return false;
     show_field(d, pb_field_find(m, MAX(last, 1)), items);
     return true;
@@ -258,14 +273,12 @@ static bool has_shown_keys(const struct decoder *d, const struct pb_message *oth
 }
 
 /* Whether the fields alone could be encoded as something else. A record is taken for the file's
- * first message, or for the one that its producer names. Any object is a Struct. */
+ * first message, or for the one that its producer names. */
 static bool needs_type(const struct decoder *d, const struct pb_message *m, struct pb_span items)
 {
     const struct pb_file *file = d->schema->file;
     size_t steps = 0;
-    if (m->known != NULL)
-        return pb_takes_any_object(m->known);
-    if (d->depth > 1 || m == file->top.by_index[0].items[0])
+    if (m->known != NULL || d->depth > 1 || m == file->top.by_index[0].items[0])
         return false;
     PB_FOR_EACH (other, d->schema->messages) {
         if (other == m || other->decl.file != file || other->is_map_entry)
@@ -282,10 +295,14 @@ static void show_message(struct decoder *d, const struct pb_message *m, struct p
     struct pb_span items = pb_gather(&d->stack, m, parts);
     d->depth++;
     if (m->known == NULL || !show_known(d, m, items)) {
+        bool is_wrapped = m->known != NULL && pb_takes_any_object(m->known);
         json_open(d->json, '{');
+        if (is_wrapped)
+            buffer_printf(d->json, "\"@" SLICE_FMT "\":{", SLICE_ARG(m->decl.full_name));
         if (needs_type(d, m, items))
             json_key_text(d->json, "@type", m->decl.full_name);
         show_fields(d, m, items);
+        buffer_append(d->json, "}", is_wrapped);
         json_close(d->json, '}');
     }
     d->depth--;

@@ -270,6 +270,13 @@ static bool put_any(struct encoder *e, const struct json *object, const struct j
     return valid;
 }
 
+static bool is_wrapped_as(const struct json *value, const char *full_name)
+{
+    const struct json *only = value->kind == JSON_MAP ? value->first : NULL;
+    return only != NULL && only->next == NULL && only->key.size > 0 && only->key.data[0] == '@' &&
+           slice_equals_text(slice_of(only->key.data + 1, only->key.size - 1), full_name);
+}
+
 /* An object with the message's fields is also taken, unless objects mean something else. */
 static bool put_known(struct encoder *e, const struct pb_message *m, const struct json *value)
 {
@@ -279,9 +286,9 @@ static bool put_known(struct encoder *e, const struct pb_message *m, const struc
     const struct pb_known *known = m->known;
     bool is_object = value->kind == JSON_MAP;
     const struct json *type = is_object ? json_get(value, "@type") : NULL;
-    if (type != NULL && pb_takes_any_object(known) && slice_equal(type->text, m->decl.full_name))
-        return put_fields(e, m, value, type);
-    bool is_list = type != NULL && slice_equals_text(type->text, "google.protobuf.ListValue");
+    if (pb_takes_any_object(known) && is_wrapped_as(value, known->full_name))
+        return put_fields(e, m, value->first, NULL);
+    bool is_list = is_wrapped_as(value, "google.protobuf.ListValue");
     if (known->form == PB_AS_VALUE)
         return put_field(e, pb_field_find(m, NUMBERS[is_list ? JSON_LIST : value->kind]), value);
     if (known->form == PB_AS_FIELD && (!is_object || known->repeated))

@@ -189,6 +189,20 @@ static void make_tables(struct pb_build *b, struct pb_message *m)
     m->known = pb_known_find(m);
 }
 
+/* A record or an Any that names a message means the schema's own, not descriptor.proto's. */
+static void drop_hidden_messages(struct pb_schema *schema)
+{
+    struct pb_message **all = schema->messages.items;
+    size_t count = 0;
+    PB_FOR_EACH (m, schema->messages) {
+        if (count == 0 || !slice_equal(all[count - 1]->decl.full_name, m->decl.full_name))
+            all[count++] = m;
+        else if (!m->decl.file->gives_way)
+            all[count - 1] = m;
+    }
+    schema->messages.count = count;
+}
+
 void pb_link_schema(struct pb_build *b)
 {
     PB_SORT(b->arena, b->schema->messages, b->schema->messages, messages_by_name);
@@ -196,6 +210,7 @@ void pb_link_schema(struct pb_build *b)
         make_tables(b, m);
         order_members(b, m);
     }
+    drop_hidden_messages(b->schema);
     order_members(b, &b->file->top);
     mark_visible_files(b);
 }

@@ -205,6 +205,7 @@ struct pb_file {
     struct slice path; /* null for the schema's own file */
     struct slice syntax, package;
     bool is_proto3, is_descriptor;
+    bool gives_way; /* it is the built-in descriptor.proto, or a part of that */
     PB_LIST(pb_import) imports;
     struct pb_message top;
     PB_LIST(pb_service) services;

@@ -109,6 +109,8 @@ static void declare(struct pb_build *b, struct pb_decl *scope, struct pb_decl *d
         pb_fail(b, decl->place, "the full name of '%.*s' is longer than %d bytes",
                 PB_ARG(decl->name), PB_NAME_MAX);
     const struct pb_decl *other = pb_member_find(b, scope, decl->name);
+    if (other != NULL && other->scope == b->standard && scope != b->standard)
+        other = NULL;
     if (other != NULL && decl->kind == PB_IS_CONSTANT && pb_is_lenient(b))
         return;
     if (other != NULL)
@@ -177,11 +179,30 @@ static struct pb_decl *declare_package(struct pb_build *b)
     return scope;
 }
 
+/* descriptor.proto gains names with each version of protoc, and a schema that was written for an
+ * older one may have them already. So the built-in file has a scope of its own, and its package
+ * shows only those of its names that no other file declares. */
+static void declare_standard(struct pb_build *b, struct pb_decl *package)
+{
+    if (b->standard == NULL) {
+        b->standard = pb_decl_new(b, sizeof(*b->standard), PB_IS_PACKAGE, package->place);
+        b->standard->scope = package;
+        b->standard->full_name = package->full_name;
+    }
+    declare_members(b, b->standard, &b->file->top, 0);
+    PB_FOR_EACH (decl, b->file->decls)
+        if (decl->scope == b->standard && pb_member_find(b, package, decl->name) == NULL)
+            map_put(&b->symbols, buffer_slice(&b->key), decl);
+}
+
 void pb_declare_file(struct pb_build *b)
 {
     struct pb_decl *package = declare_package(b);
     list_decl(b, package, &b->file->top.decl);
-    declare_members(b, package, &b->file->top, 0);
+    if (b->file->gives_way)
+        declare_standard(b, package);
+    else
+        declare_members(b, package, &b->file->top, 0);
     PB_FOR_EACH (service, b->file->services) {
         declare(b, package, &service->decl);
         PB_FOR_EACH (method, service->methods)

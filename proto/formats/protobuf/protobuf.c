@@ -35,6 +35,8 @@ static struct pb_file *load_file(struct loader *l, struct slice path, struct sli
     struct pb_file *importer = b->file, *file = pb_new(b, sizeof(*file));
     file->path = slice_equals_text(path, PB_OPTIONS_PATH) ? SLICE(PB_DESCRIPTOR_PATH) : path;
     file->top.decl = (struct pb_decl){.kind = PB_IS_FILE, .file = file};
+    file->gives_way =
+        slice_equals_text(file->path, PB_DESCRIPTOR_PATH) && map_find(&l->references, path) == NULL;
     if (!slice_is_null(path))
         map_put(&l->files, path, file);
     b->file = file;

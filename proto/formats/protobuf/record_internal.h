@@ -87,7 +87,9 @@ struct pb_known {
     const char *expected;
 };
 
-/* Value, Struct and ListValue. If they are shown by their fields, they need their "@type". */
+/* Value, Struct and ListValue. If one is shown by its fields, those lie under a single key: "@" and
+ * its full name. "@type" would not do, because people's own JSON has that key. */
+#define PB_FIELDS_KEY_START "@google.protobuf."
 static inline bool pb_takes_any_object(const struct pb_known *known)
 {
     return known->form == PB_AS_VALUE || (known->form == PB_AS_FIELD && known->repeated);
