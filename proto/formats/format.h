@@ -11,6 +11,9 @@ struct format {
                          struct buffer *why);
     void (*print)(const void *parsed, enum schema_form form, struct buffer *out);
     bool (*reads)(const void *reader, const void *writer, size_t *steps, struct buffer *why);
+    /* NULL: the type has only one policy. */
+    bool (*reads_leniently)(const void *reader, const void *writer, size_t *steps,
+                            struct buffer *why);
     bool (*decode)(const void *parsed, struct schema_record record, struct buffer *json,
                    struct buffer *why);
     bool (*encode)(const void *parsed, struct slice message, const struct json *value,

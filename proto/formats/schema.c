@@ -148,6 +148,14 @@ bool schema_reads(const struct schema *reader, const struct schema *writer, size
     return false;
 }
 
+bool schema_reads_leniently(const struct schema *reader, const struct schema *writer, size_t *steps,
+                            struct buffer *why)
+{
+    if (reader->type == writer->type && reader->format->reads_leniently != NULL)
+        return reader->format->reads_leniently(reader->parsed, writer->parsed, steps, why);
+    return schema_reads(reader, writer, steps, why);
+}
+
 bool schema_decode(const struct schema *s, struct schema_record record, struct buffer *json,
                    struct buffer *why)
 {

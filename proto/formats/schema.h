@@ -53,6 +53,9 @@ void schema_print(const struct schema *s, enum schema_form form, struct buffer *
  * obstacle. It adds its work to *steps, in the unit of SCHEMA_REQUEST_STEPS_MAX. */
 bool schema_reads(const struct schema *reader, const struct schema *writer, size_t *steps,
                   struct buffer *why);
+/* The same by Confluent's policy LENIENT: an object of JSON Schema may gain and lose properties. */
+bool schema_reads_leniently(const struct schema *reader, const struct schema *writer, size_t *steps,
+                            struct buffer *why);
 
 /* A key or a value without the id. Only Protobuf has indexes: they are the rest of the header, or,
  * if `indexes` is null, the beginning of `body`. */

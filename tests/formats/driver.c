@@ -4,7 +4,7 @@
  *
  *   parse TYPE TEXT [NAME TEXT]…   gives the number of the schema, S below
  *   stored TYPE TEXT [NAME TEXT]…  the same for a text that a registry holds
- *   print S FORM                   reads S S
+ *   print S FORM                   reads S S                   lenient S S
  *   decode S INDEXES BODY          check S INDEXES BODY         name S INDEXES BODY
  *   encode S MESSAGE JSON
  *   time S BODY…                   decodes each for a second; gives the nanoseconds for one
@@ -75,6 +75,9 @@ static bool run(struct slice command)
         return measure(s);
     if (slice_equals_text(command, "reads"))
         return schema_reads(s, schemas.items[number_below(1, schemas.count)], &(size_t){0}, &why);
+    if (slice_equals_text(command, "lenient"))
+        return schema_reads_leniently(s, schemas.items[number_below(1, schemas.count)],
+                                      &(size_t){0}, &why);
     if (slice_equals_text(command, "encode"))
         return schema_encode(s, argument(1), argument(2), &out, &why);
     struct schema_record record = {argument(1), argument(2)};

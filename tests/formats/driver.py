@@ -48,10 +48,10 @@ class Schema:
     def print(self, form="printed"):
         return self.ask("print", FORMS.index(form)).decode()
 
-    def obstacles(self, writer):
+    def obstacles(self, writer, lenient=False):
         """Why this schema cannot read the writer's records, as lines."""
         try:
-            self.ask("reads", writer.number)
+            self.ask("lenient" if lenient else "reads", writer.number)
         except Refused as why:
             return str(why).splitlines()
         return []

@@ -21,8 +21,8 @@ def ref(name):
     return {"$ref": f"#/$defs/{name}"}
 
 
-def obstacles(driver, reader, writer):
-    return "\n".join(driver.parse("JSON", reader).obstacles(driver.parse("JSON", writer)))
+def obstacles(driver, reader, writer, lenient=False):
+    return "\n".join(driver.parse("JSON", reader).obstacles(driver.parse("JSON", writer), lenient))
 
 
 def test_printing_drops_blanks_and_normalizing_sorts_keys(driver):
@@ -137,6 +137,33 @@ def test_a_wider_schema_reads_a_narrower_one(driver, narrow, wide, said):
     assert said in obstacles(driver, narrow, wide)
 
 
+def row(**columns):  # as Kafka Connect writes it
+    return opened(after={"oneOf": [NULL, opened(id=INTEGER, **columns)]})
+
+
+@pytest.mark.parametrize("old, new", [
+    (row(), row(note={"oneOf": [NULL, STRING]})), (closed(a=STRING, b=STRING), closed(a=STRING)),
+    (opened(a=STRING), closed(a=STRING)), (opened(), {**opened(), "additionalProperties": STRING}),
+    ({**opened(), "additionalProperties": STRING}, closed()), (extended(b=STRING), extended()),
+    (opened(), {**opened(a={**STRING, "default": ""}), "required": ["a"]})])
+def test_a_lenient_object_may_gain_and_lose_properties(driver, old, new):
+    assert obstacles(driver, new, old)
+    assert obstacles(driver, new, old, True) == ""
+    assert obstacles(driver, of_draft(2020, {"not": old}), of_draft(2020, {"not": new}), True)
+
+
+@pytest.mark.parametrize("old, new", [
+    (row(a=STRING), row(a=INTEGER)), (opened(a={}), opened(a=STRING)),
+    (opened(), {**opened(a=STRING), "required": ["a"]}),
+    ({**opened(), "additionalProperties": STRING}, opened(a=INTEGER)),
+    (opened(a=INTEGER), {**opened(), "additionalProperties": STRING}),
+    ({"anyOf": [opened(a=INTEGER)]}, {**opened(), "additionalProperties": STRING}),
+    ({"allOf": [opened(a=INTEGER)]}, opened(a=STRING)),
+    ({"items": [STRING]}, {"items": [STRING, STRING]})])
+def test_leniency_excuses_no_other_change(driver, old, new):
+    assert obstacles(driver, new, old, True)
+
+
 def test_the_two_allowances_do_not_hold_under_a_negation(driver):
     filled = opened(a={"default": 1})
     for old, new in ((filled, {**filled, "required": ["a"]}),
@@ -224,6 +251,7 @@ def test_a_compatible_change_rejects_no_old_record(driver, rng, draft):
             if obstacles(driver, reader, writer):
                 continue
             compatible += 1
+            assert obstacles(driver, reader, writer, lenient=True) == ""
             judge = DRAFTS[draft](reader)
             for one in filter(DRAFTS[draft](writer).is_valid, records):
                 checked += 1

@@ -125,6 +125,8 @@ void fuzz_format(enum schema_type type, struct slice input)
             schema_print(s, SCHEMA_MEANING, &meaning);
         buffer_deinit(&meaning);
         judged(schema_reads(s, other != NULL ? other : s, &(size_t){0}, &why));
+        if (type == SCHEMA_JSON && other != NULL)
+            judged(schema_reads_leniently(other, s, &(size_t){0}, &why));
         decoded_is_json(s, (struct schema_record){.body = input});
         encoded_is_valid(s, input);
     }

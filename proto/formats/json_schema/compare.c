@@ -284,7 +284,7 @@ static bool covers_values(struct js_proof *p, const struct js_value *reader, str
     return holds;
 }
 
-static const struct js_value *open_branches(struct js_proof *p, struct js_facts w)
+const struct js_value *js_open_branches(struct js_proof *p, struct js_facts w)
 {
     JS_FOR_EACH (part, p, w.parts) {
         for (enum js_keyword k = JS_ANY_OF; k <= JS_ONE_OF; k++) {
@@ -305,7 +305,7 @@ static bool covers_cases(struct js_proof *p, const struct js_value *reader, stru
         return false;
     if (w.types == 0)
         return true;
-    const struct js_value *branches = open_branches(p, w);
+    const struct js_value *branches = js_open_branches(p, w);
     struct buffer *why = p->why;
     p->why = branches != NULL ? NULL : why;
     bool holds = covers_keywords(p, reader, w);
@@ -351,8 +351,8 @@ static bool same_documents(const struct js_schema *a, const struct js_schema *b)
     return same;
 }
 
-bool js_reads(const struct js_schema *reader, const struct js_schema *writer, size_t *steps,
-              struct buffer *why)
+bool js_reads(const struct js_schema *reader, const struct js_schema *writer, bool is_lenient,
+              size_t *steps, struct buffer *why)
 {
     struct js_proof p;
     if (same_documents(reader, writer))
@@ -366,6 +366,7 @@ bool js_reads(const struct js_schema *reader, const struct js_schema *writer, si
         return false;
     }
     js_proof_init(&p, why);
+    p.is_lenient = is_lenient;
     bool holds = js_covers(&p, reader->documents, js_with(&p, JS_NO_FACTS, writer->documents));
     if (p.steps_left < 0) {
         buffer_printf(why, "#: the comparison takes too many steps. Change less at once, or "

@@ -34,6 +34,13 @@ static struct rest rest_of(struct js_proof *p, const struct js_value *schema, en
     return all != NULL ? (struct rest){js_word(schema, twin), *all} : own;
 }
 
+/* Then an open writer has no further properties, and a closed reader ignores those it lacks. A
+ * branch of the writer may name more properties, so it has to be chosen first. */
+static bool is_lenient(struct js_proof *p, struct js_facts w)
+{
+    return p->is_lenient && !p->is_exact && js_open_branches(p, w) == NULL;
+}
+
 /* --- Properties with a name --- */
 
 static enum js_answer is_listed(struct js_proof *p, const struct rest *rest, struct slice name)
@@ -88,6 +95,8 @@ static bool covers_property(struct js_proof *p, const struct js_value *reader,
     if (value.types == 0)
         return true;
     bool is_free = value.parts == NULL || value.parts->schema->count == 0;
+    if (is_free && is_lenient(p, w) && !is_named(p, w.parts, name))
+        return true;
     if (p->why != NULL && is_free && !is_named(p, w.parts, name) &&
         !js_covers_quietly(p, own, value))
         return js_obstacle(
@@ -96,7 +105,7 @@ static bool covers_property(struct js_proof *p, const struct js_value *reader,
             "its records may have any value under that name. Optional properties can "
             "be added if objects have \"additionalProperties\": false from their "
             "first version. An open object can gain properties at the level "
-            "FORWARD, and lose them at BACKWARD",
+            "FORWARD, and lose them at BACKWARD. The compatibilityPolicy LENIENT allows both",
             &text);
     bool holds = js_covers(p, own, value);
     FOR_EACH (pattern, js_items(patterns), js_count(patterns))
@@ -137,7 +146,7 @@ static bool covers_unnamed(struct js_proof *p, const struct js_value *wanted,
             best = rest;
     }
     if (js_count(best.schema) == 0 && (best.schema == NULL || best.schema->kind != JSON_FALSE))
-        return js_covers_quietly(p, wanted, JS_NO_FACTS) ||
+        return is_lenient(p, w) || js_covers_quietly(p, wanted, JS_NO_FACTS) ||
                js_obstacle(p, wanted,
                            "the reader restricts further properties, but the writer's object is "
                            "open. If no record has such properties, register this version at the "
@@ -174,6 +183,8 @@ static bool covers_properties(struct js_proof *p, const struct js_value *reader,
     const struct js_value *patterns = js_word(reader, JS_PATTERN_PROPERTIES);
     struct rest rest = rest_of(p, reader, JS_ADDITIONAL_PROPERTIES, false);
     bool holds = true;
+    if (rest.schema != NULL && rest.schema->kind == JSON_FALSE && is_lenient(p, w))
+        rest.schema = NULL;
     for (uint32_t i = 0; i < js_count(own) && js_goes_on(p, holds); i++)
         holds &= covers_property(p, reader, &rest, w, own->items[i].key);
     if (rest.schema == NULL && patterns == NULL)

@@ -16,7 +16,13 @@ static void print(const void *parsed, enum schema_form form, struct buffer *out)
 
 static bool reads(const void *reader, const void *writer, size_t *steps, struct buffer *why)
 {
-    return js_reads(reader, writer, steps, why);
+    return js_reads(reader, writer, false, steps, why);
+}
+
+static bool reads_leniently(const void *reader, const void *writer, size_t *steps,
+                            struct buffer *why)
+{
+    return js_reads(reader, writer, true, steps, why);
 }
 
 static bool fits(size_t size, struct buffer *why)
@@ -67,6 +73,7 @@ static struct slice record_name(const void *parsed, struct schema_record record)
 const struct format JSON_SCHEMA_FORMAT = {.parse = parse,
                                           .print = print,
                                           .reads = reads,
+                                          .reads_leniently = reads_leniently,
                                           .decode = decode,
                                           .encode = encode,
                                           .record_name = record_name};

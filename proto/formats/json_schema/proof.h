@@ -25,7 +25,8 @@ struct js_proof {
     struct arena arena;
     int64_t steps_left; /* below 0: all answers are void */
     int depth;
-    bool is_exact;      /* without the two allowances of the README */
+    bool is_exact;      /* without the allowances of the README */
+    bool is_lenient;    /* with the third one */
     struct buffer *why; /* NULL while something is only tried */
     int obstacles_count;
     struct map claims, patterns;
@@ -57,6 +58,8 @@ enum js_answer js_matches(struct js_proof *p, struct slice pattern, struct slice
 /* --- compare.c. A schema that is NULL accepts everything. --- */
 
 struct js_facts js_with(struct js_proof *p, struct js_facts w, const struct js_value *schema);
+/* An anyOf or oneOf of the writer of which no branch is chosen yet, or NULL. */
+const struct js_value *js_open_branches(struct js_proof *p, struct js_facts w);
 bool js_covers(struct js_proof *p, const struct js_value *reader, struct js_facts w);
 /* The same without messages; the second one also without allowances. */
 bool js_covers_quietly(struct js_proof *p, const struct js_value *reader, struct js_facts w);

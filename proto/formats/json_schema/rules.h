@@ -59,8 +59,8 @@ struct js_schema {
 
 const struct js_schema *js_parse(struct arena *arena, const struct schema_source *source,
                                  struct buffer *why);
-bool js_reads(const struct js_schema *reader, const struct js_schema *writer, size_t *steps,
-              struct buffer *why);
+bool js_reads(const struct js_schema *reader, const struct js_schema *writer, bool is_lenient,
+              size_t *steps, struct buffer *why);
 
 unsigned js_type_of(const struct js_value *v);
 void js_types_show(unsigned types, struct buffer *out);
