@@ -76,6 +76,8 @@ static int encoders_open(struct input *in, struct cluster *c, const struct args 
         if (names[part] == NULL)
             continue;
         subject_split(names[part], &subject, &version);
+        e->topic = slice_from_text(a->words.items[0]);
+        e->part = part;
         e->message = slice_from_text(arg(a, part == SR_KEY ? "key-message" : "message"));
         if (!sr_encoder_open(e, &registry.session, subject, version))
             status = schemas_say(&registry.session, "cannot use the schema \"%s\"", names[part]);

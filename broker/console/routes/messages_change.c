@@ -43,7 +43,7 @@ void route_send(struct call *c)
     if (count < 0 || (list != NULL && list->kind != JSON_LIST))
         call_invalid(c, "\"headers\" has to be a list such as [[\"name\",\"value\"]].");
     for (enum sr_part part = SR_KEY; part < SR_PARTS && call_ok(c); part++)
-        if (subject_encode(c, part, part == SR_KEY ? &key : &value))
+        if (subject_encode(c, to.topic->name, part, part == SR_KEY ? &key : &value))
             count -= sr_headers_drop(&headers, part);
     if (call_ok(c)) {
         to.index = to.index >= 0 ? to.index : partition_choose(to.topic, key);

@@ -128,13 +128,15 @@ void route_subject(struct call *c)
     json_close(&c->out, '}');
 }
 
-bool subject_encode(struct call *c, enum sr_part part, struct slice *bytes)
+bool subject_encode(struct call *c, struct slice topic, enum sr_part part, struct slice *bytes)
 {
     bool key = part == SR_KEY;
     const char *what = key ? "key" : "value";
     struct slice subject = argument_text(c, key ? "key_subject" : "value_subject");
     int32_t version = argument_number(c, key ? "key_version" : "value_version", 1, INT32_MAX);
-    struct sr_encoder e = {.message = argument_text(c, key ? "key_message" : "value_message")};
+    struct sr_encoder e = {.topic = topic,
+                           .part = part,
+                           .message = argument_text(c, key ? "key_message" : "value_message")};
     if (slice_is_null(subject) && version < 0 && slice_is_null(e.message))
         return false;
     if (subject.size == 0)

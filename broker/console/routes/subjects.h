@@ -5,4 +5,4 @@
 #include "broker/features/schema_client/records.h"
 
 /* Encodes JSON if the call has key_subject, or value_subject. Returns whether it did. */
-bool subject_encode(struct call *c, enum sr_part part, struct slice *bytes);
+bool subject_encode(struct call *c, struct slice topic, enum sr_part part, struct slice *bytes);

@@ -14,6 +14,7 @@
 #define MISSES_MS       10000
 
 static const char *const HEADERS[SR_PARTS] = {ENVELOPE_KEY_HEADER, ENVELOPE_VALUE_HEADER};
+static const char *const SUFFIXES[SR_PARTS] = {"-key", "-value"};
 
 struct miss {
     int status;
@@ -149,7 +150,7 @@ static struct slice key_write(const struct envelope *e, struct slice topic, enum
     size_t size = out->size;
     buffer_append(out, " ", 1);
     buffer_append_slice(out, topic);
-    buffer_append_slice(out, part == SR_KEY ? SLICE("-key") : SLICE("-value"));
+    buffer_append_slice(out, slice_from_text(SUFFIXES[part]));
     return slice_of(out->data, size);
 }
 
@@ -197,11 +198,37 @@ struct sr_decoded sr_decode(struct sr_decoder *d, struct slice topic, enum sr_pa
 
 /* --- Encoding --- */
 
+/* Readers find an id's context by the topic's own subject, so this asks as they do. If the registry
+ * does not tell, only the default context is safe. */
+static bool readers_find(const struct sr_encoder *e, struct sr_session *s,
+                         const struct sr_version *v)
+{
+    struct slice theirs =
+        arena_printf(s->arena, SLICE_FMT "%s", SLICE_ARG(e->topic), SUFFIXES[e->part]);
+    struct slice context = sr_context_of(v->subject);
+    struct sr_version read;
+    if (slice_equal(slice_of(v->subject.data + context.size, v->subject.size - context.size),
+                    theirs))
+        return true;
+    bool is_found = sr_schema_get(s, arena_printf(s->arena, "%d", v->id), theirs, &read);
+    if (is_found && read.subject.size > 0
+            ? slice_equal(sr_context_of(read.subject), context)
+            : context.size == 0 || (is_found && slice_equal(read.text, v->text)))
+        return true;
+    if (!is_found && s->status != SR_NOT_FOUND)
+        return false;
+    return sr_fail(s, SR_NOT_FOUND,
+                   "The topic's readers would look for the id %d in another context. If they have "
+                   "the URL of the schema's context, write %s" SLICE_FMT ".",
+                   v->id, context.size > 0 ? "" : ":.:", SLICE_ARG(v->subject));
+}
+
 bool sr_encoder_open(struct sr_encoder *e, struct sr_session *s, struct slice subject,
                      int32_t version)
 {
     struct sr_version v;
-    if (!sr_version_get(s, subject, version, false, &v))
+    if (!sr_version_get(s, subject, version, false, &v) ||
+        (sr_context_of(subject).size == 0 && !readers_find(e, s, &v)))
         return false;
     if (v.rules != NULL)
         return sr_fail(s, SR_UNUSABLE,

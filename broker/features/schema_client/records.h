@@ -30,10 +30,14 @@ struct sr_decoded sr_decode(struct sr_decoder *d, struct slice topic, enum sr_pa
 struct sr_encoder {
     struct schema *schema;
     int32_t id;
+    struct slice topic; /* the caller sets it, and `part` */
+    enum sr_part part;
     struct slice message; /* the caller may name one of Protobuf */
     struct buffer out, why;
 };
 
+/* It refuses a schema whose id the topic's readers would take for another one, unless `subject`
+ * names its context. */
 bool sr_encoder_open(struct sr_encoder *e, struct sr_session *s, struct slice subject,
                      int32_t version) MUST_CHECK;
 void sr_encoder_close(struct sr_encoder *e);

@@ -260,6 +260,12 @@ static bool imports_add(struct sr_session *s, const struct sr_version *v, int de
         if (!sr_version_get(s, subject, r->version, true, &other))
             return sr_fail(s, s->status, "It refers to the subject " SLICE_FMT ". " SLICE_FMT,
                            SLICE_ARG(r->subject), SLICE_ARG(s->why));
+        /* A registry looks in other contexts for a subject that the default one lacks. */
+        if (v->subject.size > 0 && !slice_equal(other.subject, subject))
+            return sr_fail(s, SR_NOT_FOUND,
+                           "It refers to the subject " SLICE_FMT
+                           ", which only another context has.",
+                           SLICE_ARG(r->subject));
         all->bytes += other.text.size;
         if (!imports_add(s, &other, depth + 1, all))
             return false;

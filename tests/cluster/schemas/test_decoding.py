@@ -163,6 +163,38 @@ def test_each_reader_finds_the_context_of_a_record_and_of_its_references(nodes):
     assert search(Api(nodes), "named")["items"][0]["value_decoded"]["json"] == '{"beyond":"x"}'
 
 
+def test_a_producer_takes_no_schema_that_readers_would_look_for_elsewhere(nodes):
+    r, at = Registry(nodes, 1), ("-b", nodes.bootstrap())
+    nodes.create_topic("plain", replicas=1)
+    r.register("near", NOTE)
+    r.register(":.far:afar", NOTE)
+    for option in "--schema", "--key-schema":
+        assert "write :.far:afar" in run("produce", "plain", option, "afar", *at, stdin="",
+                                         status=1)
+    send = {"value": '{"text":"a"}', "value_subject": "afar"}
+    assert Api(nodes).refusal("POST", "topics/plain/messages", send)[0] == 404
+    inside = "--registry", f"{r.url}/contexts/.far"
+    run("produce", "plain", "--schema", "afar", *inside, *at, stdin=send["value"])
+    run("produce", "plain", "--schema", ":.far:afar", *at, stdin=send["value"])
+    assert run("consume", "plain", "-e", "--decode", *inside, *at).split() == [send["value"]] * 2
+
+    # The topic's own subject leads readers away from the default context, too.
+    r.ok("PUT", "/mode/:.away:", {"mode": "IMPORT"})
+    r.register(":.away:plain-value", avro("Other", other="string"), id=r.register("near", NOTE))
+    assert "write :.:near" in run("produce", "plain", "--schema", "near", *at, stdin="", status=1)
+
+
+def test_a_missing_reference_is_not_taken_from_another_context(nodes):
+    r = Registry(nodes, 1)
+    r.register(":.far:piece", avro("Piece", wrong="string"))
+    r.ok("PUT", "/mode/torn-value", {"mode": "IMPORT"})
+    number = r.register("torn-value", avro("Torn", piece="Piece"), id=5000,
+                        references=[{"name": "Piece", "subject": "piece", "version": 1}])
+    write(nodes, "torn", (None, note(number, "a")))
+    assert "only another context" in run("consume", "torn", "-e", "--decode", "-b",
+                                         nodes.bootstrap(), status=1)
+
+
 @pytest.mark.parametrize("kind, text, bodies", [
     ("AVRO", f"[{avro('Paid', id='int')},{avro('Refunded', id='int')}]", ["000e", "020e"]),
     ("PROTOBUF", 'syntax = "proto3"; message Paid { int32 id = 1; } '
