@@ -30,17 +30,17 @@ def avro(name="R", /, **fields):
 
 
 class Registry:
-    def __init__(self, cluster, node=1, login="", tls=None):
+    def __init__(self, cluster, node=1, login="", tls=None, host="127.0.0.1"):
         """`login` is "user:password", and `tls` an ssl.SSLContext."""
-        self.port, self.tls = cluster.port + 510 + node - 1, tls
-        self.url = f"{'https' if tls else 'http'}://127.0.0.1:{self.port}"
+        self.host, self.port, self.tls = host, cluster.port + 510 + node - 1, tls
+        self.url = f"{'https' if tls else 'http'}://{host}:{self.port}"
         self.headers = {"Content-Type": "application/vnd.schemaregistry.v1+json"}
         if login:
             self.headers["Authorization"] = "Basic " + base64.b64encode(login.encode()).decode()
 
     def call(self, method, path, body=None, headers=None):
         """Returns the status and the JSON of the answer; for a bare schema, its text."""
-        where = {"host": "127.0.0.1", "port": self.port, "timeout": 60 * SLOWER}
+        where = {"host": self.host, "port": self.port, "timeout": 60 * SLOWER}
         conn = http.client.HTTPSConnection(**where, context=self.tls) if self.tls \
             else http.client.HTTPConnection(**where)
         with contextlib.closing(conn):
@@ -79,7 +79,7 @@ def at_once(requests):
     Returns the status and the JSON of each answer."""
     with contextlib.ExitStack() as stack:
         waiting = stack.enter_context(selectors.DefaultSelector())
-        sockets = [stack.enter_context(socket.create_connection(("127.0.0.1", r[0].port), 60))
+        sockets = [stack.enter_context(socket.create_connection((r[0].host, r[0].port), 60))
                    for r in requests]
         answers = [bytearray() for _ in requests]
         for sock, answer, (registry, method, path, body) in zip(sockets, answers, requests):
