@@ -16,12 +16,14 @@
 #define OTHER_SETTINGS                                                                             \
     "alias,compatibilityGroup,defaultMetadata,overrideMetadata,defaultRuleSet,overrideRuleSet"
 
-enum setting { LEVEL, NORMALIZE, MODE, SETTINGS };
+enum setting { LEVEL, NORMALIZE, POLICY, VALIDATE, MODE, SETTINGS };
 
 static const struct {
     const char *key, *name, *absent;
 } SETTING[] = {{"compatibilityLevel", "compatibility", "BACKWARD"},
                {"normalize", "normalize", "false"},
+               {"compatibilityPolicy", "compatibilityPolicy", "STRICT"},
+               {"validateNewSchemas", "validateNewSchemas", "true"},
                {"mode", "mode", "READWRITE"}};
 
 /* A subject, a context, or "". */

@@ -24,11 +24,13 @@ LARGE_ROWS(schema_keys, schema_key, keys_order, ROW_FIELD(schema_key, key),
 
 ORDER_BY_TWO(versions_order, struct schema_version, subject, version)
 LARGE_ROWS(schema_versions, schema_version, versions_order, VERSION_FIELDS(schema_version),
-           ID_FIELDS(schema_version), ROW_FIELD(schema_version, deleted));
+           ID_FIELDS(schema_version), ROW_FIELD(schema_version, deleted),
+           ROW_FIELD(schema_version, time_ms));
 
 ORDER_FUNCTION(uses_order, struct schema_version, BY(context, id), BY(subject, version))
 LARGE_ROWS(schema_uses, schema_version, uses_order, ID_FIELDS(schema_version),
-           VERSION_FIELDS(schema_version), ROW_FIELD(schema_version, deleted));
+           VERSION_FIELDS(schema_version), ROW_FIELD(schema_version, deleted),
+           ROW_FIELD(schema_version, time_ms));
 
 ORDER_BY_THREE(references_order, struct schema_reference, context, id, position)
 LARGE_ROWS(schema_references, schema_reference, references_order, ID_FIELDS(schema_reference),
@@ -43,7 +45,8 @@ ORDER_BY(subjects_order, struct schema_subject, name)
 LARGE_ROWS(schema_subjects, schema_subject, subjects_order, ROW_FIELD(schema_subject, name),
            ROW_FIELD(schema_subject, revision), ROW_FIELD(schema_subject, settings.compatibility),
            ROW_FIELD(schema_subject, settings.normalize), ROW_FIELD(schema_subject, settings.mode),
-           ROW_FIELD(schema_subject, last_id));
+           ROW_FIELD(schema_subject, last_id), ROW_FIELD(schema_subject, settings.policy),
+           ROW_FIELD(schema_subject, settings.validate));
 
 /* --- Names --- */
 
@@ -184,12 +187,14 @@ const struct image_schema *schemas_contexts(const struct image *img,
 
 struct subject_settings schemas_settings(const struct image *img, struct slice name)
 {
-    struct subject_settings all = {COMPATIBILITY_BACKWARD, NORMALIZE_NO, SUBJECT_READWRITE};
+    struct subject_settings all = {COMPATIBILITY_BACKWARD, NORMALIZE_NO, SUBJECT_READWRITE, 0, 0};
     struct slice names[] = {SLICE(""), subject_prefix(name), name};
     for (size_t i = 0; i < ARRAY_COUNT(names); i++) {
         struct subject_settings own = schemas_subject(img, names[i]).settings;
         all.compatibility = own.compatibility ?: all.compatibility;
         all.normalize = own.normalize ?: all.normalize;
+        all.policy = own.policy ?: all.policy;
+        all.validate = own.validate ?: all.validate;
         if (all.mode != SUBJECT_ALL_READONLY)
             all.mode = own.mode ?: all.mode;
     }

@@ -166,6 +166,10 @@
 /* Deleting a share group leaves the queues of deleted topics, which come back with their topic. */
 #define LEVEL_KEPT_QUEUES 6
 
+/* A schema's version has its time. A subject has a compatibility policy, and may take schemas that
+ * are not valid. */
+#define LEVEL_SCHEMA_DETAILS 6
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

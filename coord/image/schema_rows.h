@@ -19,6 +19,8 @@ enum schema_compatibility {
 };
 enum subject_mode { SUBJECT_READWRITE = 1, SUBJECT_READONLY, SUBJECT_IMPORT, SUBJECT_ALL_READONLY };
 enum subject_normalize { NORMALIZE_NO = 1, NORMALIZE_YES };
+enum subject_policy { POLICY_STRICT = 1, POLICY_LENIENT };
+enum subject_validate { VALIDATE_NO = 1, VALIDATE_YES };
 
 /* The last two are hashes of the type, the references, and the text in that form. */
 enum schema_key_kind { SCHEMA_KEY_GUID, SCHEMA_KEY_PRINTED, SCHEMA_KEY_NORMALIZED, SCHEMA_KEYS };
@@ -49,7 +51,8 @@ struct schema_version {
     int32_t version;
     struct slice context;
     int32_t id;
-    bool deleted; /* softly */
+    bool deleted;    /* softly */
+    int64_t time_ms; /* when it was registered; 0: before LEVEL_SCHEMA_DETAILS */
 };
 
 /* Two tables have these, too: schema_references by id, and schema_referrers by subject. */
@@ -63,7 +66,14 @@ struct schema_reference {
 
 struct subject_settings {
     int8_t compatibility, normalize, mode;
+    int64_t policy, validate; /* from LEVEL_SCHEMA_DETAILS on; where all inherit, they stay 0 */
 };
+
+static inline bool subject_settings_equal(struct subject_settings a, struct subject_settings b)
+{
+    return a.compatibility == b.compatibility && a.normalize == b.normalize && a.mode == b.mode &&
+           a.policy == b.policy && a.validate == b.validate;
+}
 
 /* A subject; a context, as ":.name:"; or with the name "" the registry and its default context. */
 struct schema_subject {

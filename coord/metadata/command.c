@@ -652,7 +652,14 @@ struct later {
     uint32_t tag;
     int64_t *value;
 };
-#define LATER_MAX 3
+#define LATER_MAX 4
+
+static int later_settings(struct subject_settings *s, uint32_t first, struct later out[LATER_MAX])
+{
+    out[first] = (struct later){first, &s->policy};
+    out[first + 1] = (struct later){first + 1, &s->validate};
+    return (int)first + 2;
+}
 
 static int later_fields(enum command_kind kind, void *command, struct later out[LATER_MAX])
 {
@@ -690,6 +697,16 @@ static int later_fields(enum command_kind kind, void *command, struct later out[
     case COMMAND_REPLICA_FAILED:
         out[0] = (struct later){0, &((struct replica_failed *)command)->returned};
         return 1;
+    case COMMAND_PUT_SCHEMA:
+        out[0] = (struct later){0, &((struct put_schema *)command)->time_ms};
+        return later_settings(&((struct put_schema *)command)->subject.settings, 1, out);
+    case COMMAND_DELETE_SCHEMAS:
+        return later_settings(&((struct delete_schemas *)command)->subject.settings, 0, out);
+    case COMMAND_DROP_SCHEMA:
+        return later_settings(&((struct drop_schema *)command)->subject.settings, 0, out);
+    case COMMAND_SET_SUBJECT:
+        later_settings(&((struct set_subject *)command)->subject.settings, 0, out);
+        return later_settings(&((struct set_subject *)command)->settings, 2, out);
     default:
         return 0;
     }

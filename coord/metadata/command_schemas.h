@@ -34,6 +34,7 @@ struct put_schema {
     struct image_schema schema; /* without context and index */
     struct command_reference *references;
     int32_t references_count;
+    int64_t time_ms; /* of a new version; from LEVEL_SCHEMA_DETAILS on */
 };
 
 /* Version 0 stands for all. A subject's settings go when its last version goes for good. */

@@ -7,7 +7,7 @@ static bool is_unchanged(const struct image *img, const struct subject_seen *see
 {
     struct subject_settings now = schemas_settings(img, seen->name);
     return schemas_subject(img, seen->name).revision == seen->revision &&
-           memcmp(&now, &seen->settings, sizeof(now)) == 0;
+           subject_settings_equal(now, seen->settings);
 }
 
 static bool is_as_seen(const struct image *img, const struct subject_seen *seen)
@@ -27,9 +27,8 @@ static bool has_versions(const struct apply *a, struct slice subject)
 /* The index keeps a subject that comes back from repeating a revision. */
 static void subject_changed(struct apply *a, struct schema_subject row)
 {
-    struct subject_settings own = row.settings;
     row.revision = MAX(row.revision + 1, a->index);
-    if ((own.compatibility | own.normalize | own.mode | row.last_id) != 0 ||
+    if (!subject_settings_equal(row.settings, (struct subject_settings){0}) || row.last_id != 0 ||
         has_versions(a, row.name))
         apply_put_rows(a, TABLE_schema_subjects, &row, 1);
     else
@@ -111,10 +110,11 @@ enum error_code apply_put_schema(struct apply *a, const struct put_schema *c)
         return apply_refuse(
             a->reason, ERR_POLICY_VIOLATION,
             "There is no higher schema id. Choose an unused one in the mode IMPORT");
-    struct schema_version v = {subject, c->version, subject_context(subject), (int32_t)id,
-                               c->deleted};
-    const struct image_schema *holder = schemas_find(img, v.context, v.id);
     const struct schema_version *before = schemas_version(img, subject, c->version);
+    struct schema_version v = {
+        subject,     c->version, subject_context(subject),
+        (int32_t)id, c->deleted, before != NULL ? before->time_ms : c->time_ms};
+    const struct image_schema *holder = schemas_find(img, v.context, v.id);
     if ((holder != NULL && !schemas_are_same(holder, &c->schema)) ||
         (before != NULL && before->id != id))
         return SCHEMAS_CHANGED;
@@ -154,8 +154,8 @@ enum error_code apply_delete_schemas(struct apply *a, const struct delete_schema
     const struct schema_version *found =
         schemas_latest(a->m->img, subject, c->version ?: INT32_MAX, true);
     while (found != NULL && found->version >= c->version) {
-        struct schema_version v = {subject, found->version, subject_context(subject), found->id,
-                                   true};
+        struct schema_version v = {subject,   found->version, subject_context(subject),
+                                   found->id, true,           found->time_ms};
         if (c->permanent)
             version_remove(a, &v);
         else if (!found->deleted)
@@ -201,7 +201,8 @@ enum error_code apply_drop_schema(struct apply *a, const struct drop_schema *c)
     const struct schema_version *found = schemas_version(img, subject, c->version);
     if (found == NULL || !is_as_seen(img, &c->subject))
         return SCHEMAS_CHANGED;
-    struct schema_version v = {subject, c->version, subject_context(subject), found->id, true};
+    struct schema_version v = {subject,   c->version, subject_context(subject),
+                               found->id, true,       found->time_ms};
     struct schema_version stray = v;
     stray.subject =
         arena_printf(a->arena, SLICE_FMT STRAY_PREFIX SLICE_FMT, SLICE_ARG(subject_prefix(subject)),
@@ -230,7 +231,9 @@ enum error_code apply_set_subject(struct apply *a, const struct set_subject *c)
 {
     if ((uint8_t)c->settings.compatibility > COMPATIBILITY_FULL_TRANSITIVE ||
         (uint8_t)c->settings.normalize > NORMALIZE_YES ||
-        (uint8_t)c->settings.mode > SUBJECT_ALL_READONLY)
+        (uint8_t)c->settings.mode > SUBJECT_ALL_READONLY ||
+        (uint64_t)c->settings.policy > POLICY_LENIENT ||
+        (uint64_t)c->settings.validate > VALIDATE_YES)
         return ERR_INVALID_REQUEST;
     if (!is_as_seen(a->m->img, &c->subject))
         return SCHEMAS_CHANGED;

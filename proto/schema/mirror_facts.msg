@@ -68,6 +68,8 @@ response
       id           int32
       deleted      bool
       guid         uuid
+    policy         int8  tag=0
+    validate       int8  tag=1
   pages           []page     tag=24  # for the first paths, and for one at least
     status        int16
     body          bytes

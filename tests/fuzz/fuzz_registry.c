@@ -2,17 +2,18 @@
  * a target and a body, with blanks between them. The method COPY is a mirror's POST. */
 #include "broker/features/registry/routes.h"
 #include "coord/image/image_list.h"
+#include "coord/image/level.h"
 #include "coord/metadata/metadata.h"
 #include "tests/fuzz/fuzz.h"
 
 /* Nothing has changed since the decision. So a refusal would make a node try for ever. */
-static void command_apply(struct metadata *m, int64_t index, struct decision *d)
+static int64_t command_apply(struct metadata *m, int64_t index, const struct buffer *command)
 {
     struct buffer batch = {0}, entry = {0};
     struct changes changes = {0};
     struct command_results results = {0};
     struct arena arena;
-    struct slice bytes = buffer_slice(&d->command);
+    struct slice bytes = buffer_slice(command);
     command_batch_encode(&batch, &(struct command_batch){
                                      .sequence = index, .commands = &bytes, .commands_count = 1});
     bytes = buffer_slice(&batch);
@@ -21,15 +22,13 @@ static void command_apply(struct metadata *m, int64_t index, struct decision *d)
     metadata_apply(m, index, buffer_slice(&entry), &arena, &changes, &results);
     const struct command_result *result = results.list.items;
     CHECK(result->error_code == ERR_NONE || result->error_code == ERR_POLICY_VIOLATION);
-    image_unref(d->img);
-    d->img = metadata_image(m);
-    if (d->new_version != 0)
-        decision_put_registered(d, command_value_int64(result->value));
+    int64_t id = command_value_int64(result->value);
     arena_deinit(&arena);
     vec_deinit(&changes.list);
     vec_deinit(&results.list);
     buffer_deinit(&batch);
     buffer_deinit(&entry);
+    return id;
 }
 
 static void tables_check(const struct image *img)
@@ -61,8 +60,13 @@ static void line_run(struct registry *r, struct metadata *m, int64_t index, stru
     request.body = slice_is_null(line) ? SLICE("") : line;
     struct decision d = {.r = r, .request = &request, .img = metadata_image(m)};
     decision_make(&d);
-    if (d.code == 0 && d.command.size > 0)
-        command_apply(m, index, &d);
+    if (d.code == 0 && d.command.size > 0) {
+        int64_t id = command_apply(m, index, &d.command);
+        image_unref(d.img);
+        d.img = metadata_image(m);
+        if (d.new_version != 0)
+            decision_put_registered(&d, id);
+    }
     bool bare = decision_seal(&d) == 200 &&
                 memmem(request.target.data, request.target.size, "/schema", 7) != NULL;
     CHECK(bare || json_read(&d.arena, buffer_slice(&d.out)) != NULL);
@@ -78,7 +82,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct registry *r = registry_new(&(struct services){.config = &CONFIG});
     struct metadata *m = metadata_new();
     struct slice rest = slice_of(data, size), line;
-    for (int64_t index = 1; slice_next(&rest, '\n', &line); index++)
+    struct buffer form = {0};
+    struct form_cluster c = {SLICE("cluster"), .level = LEVEL_SCHEMA_DETAILS - (size % 4 == 0)};
+    command_apply(m, 1, command_encode_form_cluster(&form, &c));
+    buffer_deinit(&form);
+    for (int64_t index = 2; slice_next(&rest, '\n', &line); index++)
         line_run(r, m, index, line);
     metadata_free(m);
     registry_free(r);
@@ -104,7 +112,7 @@ void fuzz_generate(struct rng *rng, struct buffer *out)
         "POST /subjects/$/versions {@,\"metadata\":{\"properties\":{\"k\":\"#\"}},\"id\":#}",
         ("COPY /subjects/$/versions?normalize=true {@,\"id\":#,\"version\":#,"
          "\"references\":[{\"name\":\"#\",\"subject\":\"$\",\"version\":#}]}"),
-        "COPY /subjects/$/versions {@,\"id\":#,\"deleted\":true}",
+        "COPY /subjects/$/versions {@,\"id\":#,\"deleted\":true,\"ts\":#}",
         "POST /subjects/$/versions {@,\"version\":#,\"propagateSchemaTags\":true}",
         "POST /subjects/$/versions {@,\"metadata\":{\"properties\":{\"confluent:version\":#}}}",
         ("POST /subjects/$/versions?format=serialized {@,\"references\":[{\"name\":\"n\","
@@ -119,6 +127,8 @@ void fuzz_generate(struct rng *rng, struct buffer *out)
         "DELETE /mode?recursive=true",
         "DELETE /contexts/.c",
         "PUT /config/$ {\"compatibility\":null,\"compatibilityPolicy\":\"STRICT\"}",
+        "PUT /config/$ {\"validateNewSchemas\":false,\"compatibilityPolicy\":\"LENIENT\"}",
+        "GET /config/$?defaultToGlobal=true",
         "GET /schemas/ids/#?subject=$&referenceFormat=qualified&findTags=*",
         "GET /contexts/:.:/subjects/$/versions/latest",
         "GET /schemas?lifecycle=NONE&ruleType=",

@@ -2,7 +2,9 @@
 from backups import lose_everything, millrace
 from commands import BINARY
 from registries import Registry, avro, with_registry
-from releases import THIRD, output, server
+from releases import RELEASES, THIRD, output, server
+
+FOURTH = RELEASES[-4]
 
 
 def test_the_registry_takes_schemas_only_after_the_level_is_raised(make_cluster):
@@ -16,6 +18,28 @@ def test_the_registry_takes_schemas_only_after_the_level_is_raised(make_cluster)
                      "millrace.version") == 42205
     output(BINARY, "cluster", "upgrade", "--yes", "-b", cluster.bootstrap())
     assert r.register("s", avro()) == 1
+
+
+def test_times_and_lenient_settings_are_stored_only_after_the_level_is_raised(make_cluster):
+    cluster, old = with_registry(make_cluster, 0), server(FOURTH)
+    lenient = {"compatibilityPolicy": "LENIENT", "validateNewSchemas": False}
+    r = Registry(cluster)
+    cluster.run("up", 1, env={"MILLRACE": old})
+    for binary, subject in (BINARY, "a"), (old, "b"), (BINARY, "c"):
+        cluster.stop(1)
+        cluster.start(1, env={"MILLRACE": binary})
+        assert r.ok("PUT", "/config", {"compatibility": "FULL", **lenient}) \
+            == {"compatibility": "FULL"}
+        r.register(subject, avro())
+    assert r.refusal("PUT", "/config", lenient, "millrace.version") == 42205
+    output(BINARY, "cluster", "upgrade", "--yes", "-b", cluster.bootstrap())
+    r.ok("PUT", "/config", lenient)
+    r.register("d", avro())
+    cluster.stop(1)
+    cluster.start(1, env={"MILLRACE": BINARY})
+    assert r.get("/config") == {"compatibilityLevel": "FULL", **lenient}
+    assert [(v["subject"], "ts" in v) for v in r.get("/schemas")] \
+        == [("a", False), ("b", False), ("c", False), ("d", True)]
 
 
 def test_a_release_opens_a_restored_folder_and_keeps_its_skipped_ids(make_cluster, tmp_path):

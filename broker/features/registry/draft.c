@@ -175,6 +175,7 @@ static struct schema *parse(struct decision *d, struct draft *draft, bool is_sto
 bool draft_is_valid(struct decision *d, const struct draft *draft)
 {
     return slice_is_null(draft->flaw) ||
+           (draft->parsed != NULL && draft->put.subject.settings.validate == VALIDATE_NO) ||
            decision_fail(d, REGISTRY_BAD_SCHEMA, "Invalid schema of schemaType %s: " SLICE_FMT,
                          schema_type_name((enum schema_type)draft->put.schema.type),
                          SLICE_ARG(draft->flaw));

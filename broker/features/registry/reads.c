@@ -49,6 +49,12 @@ static void guid_put(struct buffer *b, struct uuid guid)
     json_close(b, '"');
 }
 
+static void time_put(struct buffer *b, const struct schema_version *v)
+{
+    if (v->time_ms != 0)
+        json_key_number(b, "ts", v->time_ms);
+}
+
 static bool has_text(const struct image_schema *s, const char *text)
 {
     return memmem(s->text.data, s->text.size, text, strlen(text)) != NULL;
@@ -100,6 +106,7 @@ void decision_put_version(struct decision *d, const struct schema_version *v)
     json_key_number(&d->out, "version", v->version);
     json_key_number(&d->out, "id", v->id);
     fields_put(d, schemas_find(d->img, v->context, v->id));
+    time_put(&d->out, v);
     if (v->deleted) {
         json_key(&d->out, "deleted");
         json_bool(&d->out, true);
@@ -186,6 +193,7 @@ void registry_get_schema(struct decision *d)
     json_key_text(&d->out, "subject", v->subject);
     json_key_number(&d->out, "version", v->version);
     fields_put(d, s);
+    time_put(&d->out, v);
     json_key(&d->out, "deleted");
     json_bool(&d->out, v->deleted);
     if (decision_flag(d, d->query, "fetchMaxId"))

@@ -1,5 +1,6 @@
 /* The routes of compatibility levels and modes. */
 #include "broker/features/registry/routes.h"
+#include "coord/image/level.h"
 #include "coord/image/schema_mirror.h"
 
 const char *const COMPATIBILITY_NAMES[] = {"inherited",
@@ -13,7 +14,8 @@ const char *const COMPATIBILITY_NAMES[] = {"inherited",
                                            NULL};
 static const char *const MODE_NAMES[] = {"inherited", "READWRITE",         "READONLY",
                                          "IMPORT",    "READONLY_OVERRIDE", NULL};
-static const char *const NORMALIZE_NAMES[] = {"inherited", "false", "true"};
+static const char *const POLICY_NAMES[] = {"inherited", "STRICT", "LENIENT", NULL};
+static const char *const SWITCH_NAMES[] = {"inherited", "false", "true"};
 
 /* Returns 0 for an unknown word. */
 static int8_t number_of(struct slice word, const char *const *names)
@@ -78,8 +80,12 @@ static void store(struct decision *d, struct subject_settings own)
         (c.subject.revision == 0 && d->subject.size > 0 && !decision_has_room(d, d->subject.size)))
         return;
     d->change = arena_printf(&d->arena, "compatibility=%s normalize=%s mode=%s",
-                             COMPATIBILITY_NAMES[own.compatibility], NORMALIZE_NAMES[own.normalize],
+                             COMPATIBILITY_NAMES[own.compatibility], SWITCH_NAMES[own.normalize],
                              MODE_NAMES[own.mode]);
+    if (own.policy != 0 || own.validate != 0)
+        d->change =
+            arena_printf(&d->arena, SLICE_FMT " policy=%s validate=%s", SLICE_ARG(d->change),
+                         POLICY_NAMES[own.policy], SWITCH_NAMES[own.validate]);
     d->details = "its settings were changed";
     command_encode_set_subject(&d->command, &c);
 }
@@ -107,6 +113,12 @@ static void config_put(struct decision *d, const char *key, struct subject_setti
         json_key(&d->out, "normalize");
         json_bool(&d->out, s.normalize == NORMALIZE_YES);
     }
+    if (s.policy != 0)
+        json_key_text(&d->out, "compatibilityPolicy", slice_from_text(POLICY_NAMES[s.policy]));
+    if (s.validate != 0) {
+        json_key(&d->out, "validateNewSchemas");
+        json_bool(&d->out, s.validate == VALIDATE_YES);
+    }
     json_close(&d->out, '}');
 }
 
@@ -115,7 +127,8 @@ static void config_show(struct decision *d, int code)
     struct subject_settings own = own_of(d), all = schemas_settings(d->img, d->subject);
     if (all.normalize == NORMALIZE_NO)
         all.normalize = own.normalize;
-    if (has_value(d, own.compatibility != 0 || own.normalize != 0, code, "compatibility level"))
+    bool has_own = (own.compatibility | own.normalize | own.policy | own.validate) != 0;
+    if (has_value(d, has_own, code, "compatibility level"))
         config_put(d, "compatibilityLevel", all);
 }
 
@@ -125,7 +138,7 @@ void registry_get_config(struct decision *d)
 }
 
 /* Settings that this registry lacks may only say what it does anyway. Returns whether the body has
- * any of them. */
+ * any setting but the level and `normalize`. */
 static bool others_check(struct decision *d)
 {
     static const char *const OTHERS[] = {"alias",           "compatibilityGroup", "validateFields",
@@ -142,21 +155,40 @@ static bool others_check(struct decision *d)
     return has_any;
 }
 
-/* Scripts send these beside a level, which they need. Without them the registry is only stricter,
- * and the answer leaves them out. So only a request that would do nothing is refused. */
-static void leniency_refuse(struct decision *d)
+/* Takes true or false, which are stored as 2 and 1. */
+static int8_t switch_read(struct decision *d, const char *name, int64_t before)
 {
-    struct slice policy = decision_text(d, d->body, "compatibilityPolicy");
-    decision_unsupported(d, "aliasForDeks", 422);
-    if (policy.size > 0 && !slice_equal_any_case(policy, SLICE("STRICT")))
-        decision_fail(d, 422,
-                      "This registry has only the \"compatibilityPolicy\" STRICT. It matters only "
-                      "for JSON Schema: an open object can gain properties at the level FORWARD.");
-    if (decision_field(d->body, "validateNewSchemas") != NULL &&
-        !decision_flag(d, d->body, "validateNewSchemas"))
-        decision_fail(d, 422,
-                      "This registry cannot switch \"validateNewSchemas\" off. The mode IMPORT "
-                      "takes a schema without checks.");
+    if (json_get(d->body, name) == NULL)
+        return (int8_t)before;
+    return decision_field(d->body, name) != NULL ? 1 + decision_flag(d, d->body, name) : 0;
+}
+
+static void leniency_read(struct decision *d, struct subject_settings *own)
+{
+    struct slice word = decision_text(d, d->body, "compatibilityPolicy");
+    if (json_get(d->body, "compatibilityPolicy") != NULL)
+        own->policy = number_of(word, POLICY_NAMES);
+    if (word.size > 0 && own->policy == 0)
+        decision_fail(d, REGISTRY_BAD_LEVEL,
+                      "The field \"compatibilityPolicy\" takes STRICT or LENIENT.");
+    own->validate = switch_read(d, "validateNewSchemas", own->validate);
+}
+
+/* Some settings cannot be stored. Scripts send them beside a level, which they need, and the answer
+ * leaves them out. So only a request that would do nothing is refused. */
+static void unstored_drop(struct decision *d, struct subject_settings *own)
+{
+    bool is_alone = decision_field(d->body, "compatibility") == NULL &&
+                    decision_field(d->body, "normalize") == NULL;
+    if (is_alone)
+        decision_unsupported(d, "aliasForDeks", 422);
+    if (level_of(d->img) >= LEVEL_SCHEMA_DETAILS)
+        return;
+    if (is_alone && (own->policy == POLICY_LENIENT || own->validate == VALIDATE_NO))
+        decision_fail(d, REGISTRY_NOT_PERMITTED,
+                      "This setting needs " LEVEL_FEATURE " %d. Run millrace cluster upgrade.",
+                      LEVEL_SCHEMA_DETAILS);
+    own->policy = own->validate = 0;
 }
 
 /* A field that is missing stays as it is, and one that is null is inherited again. */
@@ -166,14 +198,11 @@ void registry_put_config(struct decision *d)
     struct subject_settings own = own_of(d);
     bool has_others = others_check(d), has_level = json_get(d->body, "compatibility") != NULL;
     bool has_normalize = json_get(d->body, "normalize") != NULL;
-    if (slice_is_null(word) && decision_field(d->body, "normalize") == NULL)
-        leniency_refuse(d);
     if (has_level)
         own.compatibility = number_of(word, COMPATIBILITY_NAMES);
-    if (decision_field(d->body, "normalize") != NULL)
-        own.normalize = decision_flag(d, d->body, "normalize") ? NORMALIZE_YES : NORMALIZE_NO;
-    else if (has_normalize)
-        own.normalize = 0;
+    own.normalize = switch_read(d, "normalize", own.normalize);
+    leniency_read(d, &own);
+    unstored_drop(d, &own);
     /* The answer of GET has "compatibilityLevel", which a PUT must not drop. */
     bool is_lost = !has_level && !has_normalize &&
                    (!has_others || decision_field(d->body, "compatibilityLevel") != NULL);

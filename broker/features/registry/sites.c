@@ -41,7 +41,9 @@ static void subjects_fill(const struct image *img, struct arena *arena,
                                           s->settings.normalize,
                                           s->settings.mode,
                                           first,
-                                          (int32_t)(next - first)};
+                                          (int32_t)(next - first),
+                                          .policy = (int8_t)s->settings.policy,
+                                          .validate = (int8_t)s->settings.validate};
     }
 }
 

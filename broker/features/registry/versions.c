@@ -1,7 +1,9 @@
 /* The routes that get a schema: they look it up, test it, register it, or import it. */
 #include "broker/features/registry/draft.h"
 #include "broker/features/registry/properties.h"
+#include "coord/image/level.h"
 #include "coord/image/schema_mirror.h"
+#include "proto/base/clock.h"
 
 #define BYTES_PER_STEP 4 /* of a parsed schema: parsing takes time, too */
 
@@ -32,12 +34,15 @@ static void version_check(struct decision *d, const struct draft *draft,
                       v->version, SLICE_ARG(old->why));
     } else {
         struct buffer backward = {0}, forward = {0};
+        __typeof__(schema_reads) *reads = draft->put.subject.settings.policy == POLICY_LENIENT
+                                              ? schema_reads_leniently
+                                              : schema_reads;
         d->steps += schema_memory_bytes(old->schema) / BYTES_PER_STEP;
         if (level != COMPATIBILITY_FORWARD && level != COMPATIBILITY_FORWARD_TRANSITIVE &&
-            !schema_reads(draft->parsed, old->schema, &d->steps, &backward))
+            !reads(draft->parsed, old->schema, &d->steps, &backward))
             obstacles_add(lines, &backward, v->version, true);
         if (level != COMPATIBILITY_BACKWARD && level != COMPATIBILITY_BACKWARD_TRANSITIVE &&
-            !schema_reads(old->schema, draft->parsed, &d->steps, &forward))
+            !reads(old->schema, draft->parsed, &d->steps, &forward))
             obstacles_add(lines, &forward, v->version, false);
     }
     registry_release(old);
@@ -178,10 +183,11 @@ static int32_t next_version(struct decision *d)
     return INT32_MAX;
 }
 
-static void submit(struct decision *d, const struct put_schema *c, const char *details)
+static void submit(struct decision *d, struct put_schema *c, int64_t time_ms, const char *details)
 {
     if (!decision_mirror_allows(d))
         return;
+    c->time_ms = level_of(d->img) >= LEVEL_SCHEMA_DETAILS ? time_ms : 0;
     d->new_version = c->version;
     d->details = details;
     d->change = arena_printf(&d->arena, "version=%d", c->version);
@@ -233,7 +239,7 @@ static void version_add(struct decision *d, struct draft *draft)
     c->schema.id = -1;
     c->version = version;
     draft_set_guid(draft);
-    submit(d, c, "a version was registered");
+    submit(d, c, clock_wall_ms(), "a version was registered");
 }
 
 /* Producers register their schema at each start. That needs no quorum, and works in every mode. */
@@ -254,6 +260,16 @@ static void version_register(struct decision *d, struct draft *draft)
         decision_put_version(d, v);
     else if (draft_is_valid(d, draft))
         version_add(d, draft);
+}
+
+/* A mirror shows no time where its source shows none. */
+static int64_t imported_time_ms(const struct decision *d)
+{
+    const struct json *given = decision_field(d->body, "ts");
+    int64_t time_ms;
+    if (given != NULL && slice_to_number(given->text, 1, INT64_MAX, &time_ms))
+        return time_ms;
+    return d->request->mirrors ? 0 : clock_wall_ms();
 }
 
 static void version_import(struct decision *d, struct draft *draft)
@@ -287,7 +303,7 @@ static void version_import(struct decision *d, struct draft *draft)
     else if (v != NULL && v->deleted == c->deleted)
         decision_put_version(d, v);
     else
-        submit(d, c, "a version was imported");
+        submit(d, c, imported_time_ms(d), "a version was imported");
 }
 
 void registry_register(struct decision *d)

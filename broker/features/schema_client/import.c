@@ -30,9 +30,12 @@ static bool settings_get(struct sr_session *s, struct sr_subject *subject)
     if (config == NULL && !is_unset(s))
         return false;
     subject->level = sr_text(config, "compatibilityLevel");
+    subject->policy = sr_text(config, "compatibilityPolicy");
     for (const struct json *it = config != NULL ? config->first : NULL; it != NULL; it = it->next)
         if (slice_equals_text(it->key, "normalize") && it->kind <= JSON_TRUE)
             subject->normalize = it->kind;
+        else if (slice_equals_text(it->key, "validateNewSchemas") && it->kind <= JSON_TRUE)
+            subject->validate = it->kind;
         else if (names_have(SLICE(OTHER_SETTINGS), it->key) &&
                  (it->text.size > 0 || it->first != NULL))
             subject->other = it->key;
@@ -153,6 +156,14 @@ static bool mode_set(struct sr_session *s, struct slice subject, struct slice mo
     return put(s, sr_path(s, "/mode/", subject, "?force=true"), &body);
 }
 
+static void switch_put(struct buffer *body, const char *key, enum json_kind value)
+{
+    if (value == JSON_NULL)
+        return;
+    json_key(body, key);
+    json_bool(body, value == JSON_TRUE);
+}
+
 /* A PUT keeps what it does not name, so the old settings are removed first. */
 static bool configure(struct sr_session *s, const struct sr_subject *subject)
 {
@@ -160,15 +171,16 @@ static bool configure(struct sr_session *s, const struct sr_subject *subject)
     struct buffer body = {0};
     if (!unset(s, path) && !is_unset(s))
         return false;
-    if (subject->level.size == 0 && subject->normalize == JSON_NULL)
+    if (subject->level.size + subject->policy.size == 0 && subject->normalize == JSON_NULL &&
+        subject->validate == JSON_NULL)
         return true;
     json_open(&body, '{');
     if (subject->level.size > 0)
         json_key_text(&body, "compatibility", subject->level);
-    if (subject->normalize != JSON_NULL) {
-        json_key(&body, "normalize");
-        json_bool(&body, subject->normalize == JSON_TRUE);
-    }
+    if (subject->policy.size > 0)
+        json_key_text(&body, "compatibilityPolicy", subject->policy);
+    switch_put(&body, "normalize", subject->normalize);
+    switch_put(&body, "validateNewSchemas", subject->validate);
     return put(s, path, &body);
 }
 

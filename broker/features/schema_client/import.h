@@ -15,10 +15,10 @@
  * versions. */
 struct sr_subject {
     struct slice name;
-    struct slice level, mode;    /* its own; empty: it has none */
-    enum json_kind normalize;    /* JSON_NULL, JSON_FALSE or JSON_TRUE */
-    struct slice other;          /* the name of a further setting, which cannot be copied */
-    struct sr_version *versions; /* the oldest first */
+    struct slice level, policy, mode;   /* its own; empty: it has none */
+    enum json_kind normalize, validate; /* JSON_NULL, JSON_FALSE or JSON_TRUE */
+    struct slice other;                 /* the name of a further setting, which cannot be copied */
+    struct sr_version *versions;        /* the oldest first */
     size_t versions_count;
     int32_t highest_id; /* of a context: that it ever had, as far as the registry tells it */
 };

@@ -174,7 +174,8 @@ static bool subject_needs(const struct planner *p, const struct sr_subject *subj
         return false; /* the source does not tell its global level */
     there = there != NULL ? there : &NONE;
     bool differs =
-        !slice_equal(subject->level, there->level) || subject->normalize != there->normalize;
+        !slice_equal(subject->level, there->level) || subject->normalize != there->normalize ||
+        !slice_equal(subject->policy, there->policy) || subject->validate != there->validate;
     /* A subject that is read-only refuses a new level, too. */
     bool opens = changes || (differs && there->mode.size > 0);
     if (action == SR_CONFIGURE)

@@ -47,6 +47,9 @@ bool sr_version_read(struct arena *arena, const struct json *map, struct sr_vers
                                .text = sr_text(map, "schema")};
     if (slice_is_null(out->text))
         return false;
+    const struct json *time = json_get(map, "ts");
+    if (time == NULL || !slice_to_number(time->text, 1, INT64_MAX, &out->time_ms))
+        out->time_ms = 0;
     out->metadata = filled(map, "metadata");
     out->rules = filled(map, "ruleSet");
     const struct json *list = filled(map, "references");
@@ -88,6 +91,8 @@ void sr_version_write(const struct sr_version *v, struct buffer *out)
         json_key_number(out, "id", v->id);
     if (v->guid.size > 0)
         json_key_text(out, "guid", v->guid);
+    if (v->time_ms > 0)
+        json_key_number(out, "ts", v->time_ms);
     json_key_text(out, "schemaType", v->type);
     sr_references_write(v, out);
     if (v->metadata != NULL) {

@@ -19,6 +19,7 @@ struct sr_version {
     struct sr_reference *references;
     size_t references_count;
     const struct json *metadata, *rules; /* may be NULL */
+    int64_t time_ms;                     /* 0: it is not known */
     bool deleted;                        /* softly; only sr_contents_read() sets it */
 };
 

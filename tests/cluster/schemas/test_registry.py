@@ -2,6 +2,7 @@
 import hashlib
 import itertools
 import json
+import time
 import urllib.request
 import uuid
 
@@ -12,7 +13,7 @@ from confluent_kafka.serialization import SerializationContext
 
 import manual
 from cluster_fixtures import clusters
-from registries import Registry, at_once, avro, with_registry
+from registries import Registry, at_once, avro, quote, with_registry
 from same_metadata import assert_same_metadata
 from schema_commands import run
 
@@ -60,14 +61,17 @@ def test_the_examples_of_the_manual_work(nodes):
 
 def test_a_schema_has_one_id_in_all_subjects_and_spellings(r):
     text = avro("Same", a="int")
+    begin_ms = time.time() * 1000 - 1
     number = r.register("a/b ü", text)
     spelled = json.dumps(json.loads(avro("Same", a={"type": "int"})), indent=2, sort_keys=True)
     assert r.register("a/b ü", spelled) == r.register("same", spelled) == number
     guid = str(uuid.UUID(bytes=hashlib.md5(text.encode()).digest()))
     schema = {"guid": guid, "schemaType": "AVRO", "schema": text}
-    version = {"subject": "same", "version": 1, "id": number, **schema}
+    first, second = (r.get(f"/subjects/{quote(s)}/versions/1")["ts"] for s in ("a/b ü", "same"))
+    assert begin_ms <= first <= second <= time.time() * 1000
+    version = {"subject": "same", "version": 1, "id": number, "ts": second, **schema}
     assert r.get(f"/schemas/ids/{number}") == r.get(f"/schemas/guids/{guid}") \
-        == {"subject": "a/b ü", "version": 1, "deleted": False, **schema}
+        == {"subject": "a/b ü", "version": 1, "ts": first, "deleted": False, **schema}
     assert r.get(f"/schemas/ids/{number}?subject=same")["subject"] == "same"
     assert r.ok("POST", "/subjects/copy/versions", r.get(f"/schemas/ids/{number}"))["id"] == number
     r.ok("DELETE", "/subjects/copy")
@@ -334,7 +338,7 @@ def test_a_read_only_subject_still_serves_its_producers(r):
 
 def test_an_import_keeps_text_id_version_and_guid(r):
     old = {"subject": ":.in:s", "version": 7, "id": 500, "guid": str(uuid.UUID(int=5)),
-           "schemaType": "AVRO", "schema": f" {ONE}\n"}
+           "schemaType": "AVRO", "schema": f" {ONE}\n", "ts": 9}
     r.register(":.in:own", ONE)
     assert refuses(r, ":.in:s", ONE, "IMPORT", id=500) == 42205
     assert r.refusal("PUT", "/mode/:.in:", {"mode": "IMPORT"}, "force") == 42205

@@ -14,7 +14,10 @@ OWNER, RULES = {"properties": {"owner": "me"}}, {"domainRules": [{"name": "r"}]}
 SERIALIZED = {"schema": "CgdkZWZhdWx0IgMKAU1iBnByb3RvMw=="}
 REFERENCE = {"name": "R", "subject": "s", "version": 2}
 QUALIFIED = {"references": [{**REFERENCE, "subject": ":$:s"}]}
-LENIENT = {"compatibilityPolicy": "LENIENT", "validateNewSchemas": False, "aliasForDeks": "user"}
+LENIENT = {"compatibilityPolicy": "LENIENT", "validateNewSchemas": False}
+OPEN, WIDER = ({"schemaType": "JSON", "schema": json.dumps({"properties": more})}
+               for more in ({}, {"note": {"type": "string"}}))
+FLAWED = avro("a-b.R", a=("int", "none"))
 
 
 def body(text=NEXT, **more):
@@ -43,6 +46,7 @@ READS = [
     ("GET /schemas/ids/1", {"subject": ":$:s", "version": 1, "deleted": True, "schema": OLD}),
     ("GET /schemas/ids/2?subject=s&fetchMaxId=true", {"deleted": False, "maxId": 6}),
     ("GET /schemas/ids/4?format=serialized", SERIALIZED),
+    ("GET /schemas/ids/2?format=unknown", {"schema": NEW}),
     ("GET /schemas/ids/2?format=resolved", {"schema": NEW}),
     ("GET /schemas/ids/3?format=resolved", 400),
     ("GET /schemas/ids/3", {"references": [REFERENCE]}),
@@ -115,8 +119,9 @@ READS = [
         ("validateFields", True, 422), ("alias", "user", 422),
         ("compatibilityGroup", "major", 422), ("defaultMetadata", OWNER, 422),
         ("overrideMetadata", OWNER, 422), ("defaultRuleSet", RULES, 42210),
-        ("overrideRuleSet", RULES, 42210)]),
-    *(("PUT /config/s", {name: value}, 422) for name, value in LENIENT.items()),
+        ("overrideRuleSet", RULES, 42210), ("compatibilityPolicy", "LAX", 42203),
+        ("validateNewSchemas", "no", 400)]),
+    ("PUT /config/s", {"aliasForDeks": "user"}, 422),
     ("PUT /mode/s", {"mode": "FORWARD"}, 42204),
     ("DELETE /contexts/$", 42211),
     ("DELETE /contexts/.none", {}),
@@ -135,16 +140,39 @@ CHANGES = [  # the rows of each list build on each other
     [("PUT /config/s", {"compatibility": "FULL", "normalize": True}, {"compatibility": "FULL"}),
      ("PUT /config/s", {"compatibilityPolicy": "STRICT", "validateNewSchemas": True,
                         "validateRules": False, "validateFields": False, "alias": None},
-      {"compatibility": "FULL", "normalize": True}),
+      {"compatibility": "FULL", "compatibilityPolicy": "STRICT", "validateNewSchemas": True}),
      ("PUT /config/s", {"compatibility": None}, {"normalize": True}),
      ("DELETE /config/s", {"compatibilityLevel": "BACKWARD", "normalize": True}),
-     ("PUT /config/t", {"compatibility": "FULL", **LENIENT}, {"compatibility": "FULL"}),
-     ("PUT /config/s", {"normalize": False, **LENIENT}, {"normalize": False}),
+     ("PUT /config/t", {"compatibility": "FULL", "aliasForDeks": "s"}, {"compatibility": "FULL"}),
+     ("PUT /config/s", {"normalize": False}, {"normalize": False}),
      ("PUT /config/s", {"normalize": None}, {}),
      ("GET /config/s", 40408)],
+    [("POST /subjects/open/versions", OPEN, {"version": 1}),
+     ("POST /subjects/open/versions", WIDER, 40901),
+     ("POST /subjects/flawed/versions", body(FLAWED), 42201),
+     ("PUT /config", {"compatibility": "FULL", **LENIENT}, LENIENT),
+     ("GET /config/open?defaultToGlobal=true", LENIENT),
+     ("POST /compatibility/subjects/open/versions", WIDER, {"is_compatible": True}),
+     ("POST /compatibility/subjects/flawed/versions", body(FLAWED), {"is_compatible": True}),
+     ("PUT /config/open", {"compatibilityPolicy": "strict"}, {"compatibilityPolicy": "STRICT"}),
+     ("POST /subjects/open/versions", WIDER, 40901),
+     ("PUT /config/open", {"compatibilityPolicy": None}, {}),
+     ("GET /config/open", 40408),
+     ("POST /subjects/open/versions", WIDER, {"version": 2}),
+     ("POST /subjects/s/versions", body(WRONG), 40901),
+     ("POST /subjects/flawed/versions", body(FLAWED), {"version": 1}),
+     ("POST /subjects/other/versions", body('"unknown"'), 42201),
+     ("PUT /config/other", {"validateNewSchemas": True}, {"validateNewSchemas": True}),
+     ("POST /subjects/other/versions", body(FLAWED), 42201),
+     ("DELETE /config", LENIENT),
+     ("POST /subjects/flawed/versions", body(FLAWED), {"version": 1}),
+     ("POST /subjects/third/versions", body(FLAWED), 42201)],
     [("PUT /mode/s", {"mode": "IMPORT"}, 42205),
      ("PUT /mode/s?force=true", {"mode": "IMPORT"}, {"mode": "IMPORT"}),
      ("POST /subjects/s/versions", body(id=77, version=9), {"id": 77, "version": 9}),
+     ("POST /subjects/s/versions", body(WRONG, id=78, ts=5), {"version": 10, "ts": 5}),
+     ("DELETE /subjects/s/versions/10", 10),
+     ("GET /schemas/ids/78", {"deleted": True, "ts": 5}),
      ("PUT /mode/s", {"mode": None}, {}),
      ("DELETE /mode/s", 40401)],
     [*((f"PUT /mode{name}", {"mode": "READONLY"}, {}) for name in ("", "/s", "/new", "/:.x:s")),

@@ -81,6 +81,8 @@ def test_an_import_keeps_everything_and_can_be_repeated(make_cluster):
     for subject in ":.team:a", ":.team:z/z":
         schema(source, "delete", subject, "-y")
     source.ok("PUT", "/config/a", {"compatibility": "FULL", "normalize": True})
+    source.ok("PUT", "/config/:.team:", {"compatibilityPolicy": "LENIENT"})
+    source.ok("PUT", "/config/z%2Fz", {"validateNewSchemas": False})
     source.ok("PUT", "/mode/a", {"mode": "READONLY"})
 
     def copied(*words):
@@ -164,8 +166,9 @@ def test_an_import_gives_out_no_id_that_it_left_out(make_cluster):
     with other_registry({"/subjects": ["r"], "/subjects/r/versions": [1],
                          "/subjects/r/versions/1": ruled}) as (url, _):
         schema(target, "import", url, status=1)
-    lenient = {"compatibilityPolicy": "LENIENT"}
+    lenient = {"compatibilityLevel": "FULL", "compatibilityPolicy": "LENIENT"}
     with other_registry({"/subjects": [], "/config": lenient}) as (url, _):
         schema(target, "import", url)
+    assert target.get("/config") == lenient
     assert target.get("/subjects?deleted=true") == [":.c:kept"]
     assert target.register(":.c:new", '"float"') > gone and target.register("new", '"float"') > 9

@@ -12,6 +12,7 @@ from registries import Registry, avro, with_registry
 from schema_commands import other_registry, run
 
 LOW = [{"name": "Low", "subject": "low", "version": 1}]
+LENIENT = {"compatibilityPolicy": "LENIENT", "validateNewSchemas": False}
 
 
 class Site(moves.Side):
@@ -74,9 +75,10 @@ def test_all_changes_arrive_and_the_copy_takes_none_until_its_last_promotion(sit
     east.r.register("gone", avro("Again"))
     east.r.ok("DELETE", "/subjects/orders-value")
     east.r.ok("PUT", "/config", {"compatibility": "FULL"})
+    east.r.ok("PUT", "/config/low", LENIENT)
     east.r.ok("PUT", "/mode/low", {"mode": "READONLY"})
     said = west.mirror("verify", status=1)
-    for name in "gone:1", "orders-value:1", ":compatibility", "low:mode":
+    for name in "gone:1", "orders-value:1", ":compatibility", "low:mode", "low:compatibilityPolicy":
         assert f"[schemas:{name}]" in said
     west.mirror("resume")
     west.mirror("promote", "orders", "--yes")
@@ -180,7 +182,8 @@ def test_another_registry_with_a_login_and_a_private_authority(sites, tmp_path):
     authority = Authority(tmp_path / "certificates")
     tls = ssl.create_default_context(ssl.Purpose.CLIENT_AUTH)
     tls.load_cert_chain(authority.sign("registry"))
-    answers = {"/subjects": ["a", "ruled"], "/config/a": {"compatibilityLevel": "NONE"},
+    config = {"compatibilityLevel": "NONE", **LENIENT}
+    answers = {"/subjects": ["a", "ruled"], "/config/a": config,
                "/mode": {"mode": "READONLY"}, "/mode/a": {"mode": "READONLY"}, **subject("a", 7),
                **subject("ruled", 2_000_000, ruleSet={"domainRules": [{"name": "encrypt"}]})}
     with other_registry(answers, tls) as (url, asked):
@@ -203,6 +206,7 @@ def test_another_registry_with_a_login_and_a_private_authority(sites, tmp_path):
         west.mirror("promote", "--yes", "--accept", "all")
     assert {login for _, login in asked} == {"Basic " + base64.b64encode(b"ann:pw").decode()}
     assert [(v["id"], v["version"]) for v in west.versions()] == [(7, 3), (8, 3)]
+    assert west.r.get("/config/a") == config
     assert west.r.register("a", avro("Incompatible")) > 2_500_000
 
 

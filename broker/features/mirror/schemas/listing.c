@@ -28,8 +28,8 @@ bool listing_read(struct mirror_task *task, const struct image *img, struct list
     out->highest_id = facts->highest_id;
     out->follows_us = slice_equal(facts->schemas_source, img->cluster_id);
     FOR_EACH (s, facts->subjects, facts->subjects_count) {
-        *listing_add_subject(out, &task->arena, s->name) =
-            (struct subject_settings){s->compatibility, s->normalize, s->mode};
+        *listing_add_subject(out, &task->arena, s->name) = (struct subject_settings){
+            s->compatibility, s->normalize, s->mode, s->policy, s->validate};
         FOR_EACH (v, s->versions, s->versions_count)
             listing_add(out, &task->arena,
                         (struct listed){s->name, v->number, v->id, v->deleted, .guid = v->guid});

@@ -14,8 +14,9 @@
 #define BYTES_MAX     ((size_t)2 << 30)
 
 /* In the order of their enums. */
-#define LEVELS "NONE,BACKWARD,FORWARD,FULL,BACKWARD_TRANSITIVE,FORWARD_TRANSITIVE,FULL_TRANSITIVE"
-#define MODES  "READWRITE,READONLY,IMPORT,READONLY_OVERRIDE"
+#define LEVELS   "NONE,BACKWARD,FORWARD,FULL,BACKWARD_TRANSITIVE,FORWARD_TRANSITIVE,FULL_TRANSITIVE"
+#define MODES    "READWRITE,READONLY,IMPORT,READONLY_OVERRIDE"
+#define POLICIES "STRICT,LENIENT"
 
 /* --- The login --- */
 
@@ -199,6 +200,13 @@ static int8_t word_of(const struct json *map, const char *key, const char *words
     return (int8_t)(1 + names_find_word(words, sr_text(map, key)));
 }
 
+/* False and true are stored as 1 and 2. */
+static int8_t switch_of(const struct json *map, const char *key)
+{
+    const struct json *value = map != NULL ? json_get(map, key) : NULL;
+    return value != NULL && value->kind != JSON_NULL ? 1 + (value->kind == JSON_TRUE) : 0;
+}
+
 /* The global mode is not copied, so that a source can be frozen for the move. Some registries then
  * name that mode for each subject. */
 static bool settings_read(struct reading *r)
@@ -220,10 +228,10 @@ static bool settings_read(struct reading *r)
     int8_t global = word_of(page[1], "mode", MODES);
     MAP_FOR_EACH (entry, &out->settings) {
         struct subject_settings *s = entry->value;
-        const struct json *normalize = page[0] != NULL ? json_get(page[0], "normalize") : NULL;
         s->compatibility = word_of(page[0], "compatibilityLevel", LEVELS);
-        if (normalize != NULL && normalize->kind != JSON_NULL)
-            s->normalize = normalize->kind == JSON_TRUE ? NORMALIZE_YES : NORMALIZE_NO;
+        s->normalize = switch_of(page[0], "normalize");
+        s->policy = word_of(page[0], "compatibilityPolicy", POLICIES);
+        s->validate = switch_of(page[0], "validateNewSchemas");
         s->mode = word_of(page[1], "mode", MODES);
         if (entry->key.size == 0 || (s->mode == global && global > SUBJECT_READWRITE))
             s->mode = schemas_subject(r->img, entry->key).settings.mode;

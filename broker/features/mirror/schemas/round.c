@@ -90,7 +90,7 @@ static bool state_change(struct round *r, enum schemas_state state)
 static struct registry_import import_of(struct round *r, const struct listed *v)
 {
     static const char *const KEYS[] = {"id",         "guid",     "schemaType", "schema",
-                                       "references", "metadata", "ruleSet"};
+                                       "references", "metadata", "ruleSet",    "ts"};
     struct arena *arena = &r->task->arena;
     struct buffer body = {0};
     buffer_printf(&body, "{\"deleted\":%s", v->deleted ? "true" : "false");

@@ -55,6 +55,21 @@ KIT_TEST(a_decision_on_an_older_state_is_refused)
     assert_int_equal(put(n, c), -SCHEMAS_CHANGED);
 }
 
+KIT_TEST(a_decision_on_an_inherited_policy_is_refused_once_that_has_changed)
+{
+    struct node *n = *state;
+    struct subject_settings lenient = {.policy = POLICY_LENIENT, .validate = VALIDATE_NO};
+    assert_int_equal(RUN(n, set_subject, seen(n, ""), lenient), ERR_NONE);
+    struct put_schema c = plan(n, "s", 2, "b"), late = plan(n, "t", 1, "c");
+    c.time_ms = 7;
+    assert_int_equal(put(n, c), 2);
+    assert_int_equal(RUN(n, delete_schemas, seen(n, "s"), 2, false), ERR_NONE);
+    assert_int_equal(schemas_version(kit_image(&n->k), SLICE("s"), 2)->time_ms, 7);
+    assert_int_equal(RUN(n, drop_schema, seen(n, "s"), 1, false), ERR_NONE);
+    assert_int_equal(RUN(n, set_subject, seen(n, ""), {.validate = VALIDATE_NO}), ERR_NONE);
+    assert_int_equal(put(n, late), -SCHEMAS_CHANGED);
+}
+
 KIT_TEST(a_reference_and_a_delete_exclude_each_other)
 {
     struct node *n = *state;
