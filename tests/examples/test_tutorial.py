@@ -132,4 +132,4 @@ def test_the_quoted_code_is_the_examples():
     source = {line.strip() for file in (ROOT / "examples/spring/src").rglob("*.java")
               for line in file.read_text().splitlines()}
     quoted = "".join(re.findall(r"(?ms)^```java\n(.*?)^```", PAGE)).splitlines()
-    assert quoted and set(quoted) <= source
+    assert quoted and set(map(str.strip, quoted)) <= source
