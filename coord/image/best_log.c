@@ -1,6 +1,7 @@
 /* Chooses a leader by the reports of logs. */
 #include "coord/image/best_log.h"
 
+#include "coord/image/demotion.h"
 #include "coord/image/image_internal.h"
 #include "proto/base/mutant.h"
 
@@ -40,12 +41,17 @@ static const struct log_report *counted(const struct image *img, const struct im
     return image_broker_active(img, node_id) ? partition_find_report(p, node_id) : NULL;
 }
 
+static bool sends_no_report(const struct image_broker *b, const struct image_partition *p)
+{
+    return b->demotion.fails_over &&
+           (b->demotion.kind == DEMOTION_STUCK || partition_is_sure_of(p, b->node_id));
+}
+
 bool best_log_awaits(const struct image *img, const struct image_partition *p, int32_t node_id)
 {
     const struct image_broker *b = image_find_broker(img, node_id);
     bool runs = b != NULL && (b->starting || image_broker_active(img, node_id));
-    bool gives_way = runs && b->demotion.fails_over && partition_is_sure_of(p, node_id);
-    return runs && !gives_way && counted(img, p, node_id) == NULL;
+    return runs && !sends_no_report(b, p) && counted(img, p, node_id) == NULL;
 }
 
 /* Of two logs with the same end, the one that begins earlier has lost nothing. */

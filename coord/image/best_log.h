@@ -14,8 +14,8 @@
  *
  * In case 2, a replica that is no member leads if it has all that the best member has, and more.
  * If it begins earlier, all members must have reported.
- * A member that has not crashed sends no report. If its demotion keeps it from leading, it counts
- * as down.
+ * A hung disk sends no report, nor does an unreached member that has not crashed. They count as
+ * down.
  * An unclean election waits only for running brokers, and may choose a damaged log.
  */
 #pragma once

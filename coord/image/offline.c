@@ -79,10 +79,11 @@ static void replica_print(const struct image *img, const struct image_partition 
     buffer_printf(out, ")");
 }
 
+/* No report is awaited any more. So a running broker without one counts as down (best_log.h). */
 static bool is_down(const struct image *img, const struct image_partition *p, int32_t node_id)
 {
-    (void)p;
-    return image_find_broker(img, node_id) != NULL && !image_broker_active(img, node_id);
+    return image_find_broker(img, node_id) != NULL &&
+           (!image_broker_active(img, node_id) || partition_find_report(p, node_id) == NULL);
 }
 
 static bool is_down_member(const struct image *img, const struct image_partition *p,

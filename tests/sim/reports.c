@@ -91,7 +91,8 @@ static bool has_all(struct sim *s, int n, int index)
     const struct image_broker *b = image_find_broker(s->img, n);
     return is_readable(s, r) && node_registered(s, n, s->img) &&
            (b->starting || (!b->fenced && !b->shutting_down)) &&
-           !(b->demotion.fails_over && partition_is_sure_of(p, n)) &&
+           !(b->demotion.fails_over &&
+             (broker_is_stuck(s->img, n) || partition_is_sure_of(p, n))) &&
            ids_contain(p->replicas, p->replicas_count, n) && holds_promises(s, r);
 }
 

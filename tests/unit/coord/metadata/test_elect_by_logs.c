@@ -394,6 +394,40 @@ TEST(an_unreached_leader_counts_as_down)
     }
 }
 
+TEST(no_election_waits_for_the_report_of_a_hung_disk)
+{
+    struct kit k;
+    unreached_one_is_left(&k, false);
+    reports(&k, "3 whole 0-3000 0@0");
+    assert_int_equal(partition(&k)->leader, -1);
+    struct demote_broker c = {{2, epoch_of(&k, 2)}, {.kind = DEMOTION_STUCK, .fails_over = true}};
+    assert_int_equal(KIT_RUN(&k, demote_broker, &c), ERR_NONE);
+    assert_int_equal(partition(&k)->leader, 1);
+    kit_deinit(&k);
+}
+
+TEST(a_partition_that_needs_a_hung_member_says_so)
+{
+    struct kit k;
+    kit_init(&k);
+    kit_level(&k, LEVEL_NOW);
+    kit_brokers(&k, 3);
+    assert_int_equal(kit_topic_on(&k, "t", "2", IDS(1, 2, 3), 3), ERR_NONE);
+    all_die(&k);
+    starts(&k, 1);
+    assert_int_equal(KIT_UNFENCE(&k, 1), ERR_NONE);
+    struct demote_broker c = {{1, epoch_of(&k, 1)}, {.kind = DEMOTION_STUCK, .fails_over = true}};
+    assert_int_equal(KIT_RUN(&k, demote_broker, &c), ERR_NONE);
+    assert_int_equal(returns(&k, "2 unsynced 0-1000 0@0"), -1);
+    assert_int_equal(returns(&k, "3 unsynced 0-1000 0@0"), -1);
+    expect_reason(&k,
+                  "the replicas in sync were on broker 1 (demoted), 2 (may have lost records, up "
+                  "to offset 1000), 3 (may have lost records, up to offset 1000): it waits for "
+                  "broker 1; an unclean election continues with broker 2 at offset 1000, and may "
+                  "lose records");
+    kit_deinit(&k);
+}
+
 TEST(it_leads_again_if_the_other_logs_are_not_enough)
 {
     struct kit k;
