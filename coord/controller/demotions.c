@@ -149,19 +149,6 @@ static int64_t wait_ms(int32_t count)
     return backoff_ms(DEMOTION_WAIT_MS, DEMOTION_WAIT_MS_MAX, MAX(count, 1));
 }
 
-/* Whether the replicas that are demoted now can stay so, because no other one is meant. */
-static bool covers(const struct image_demotion *now, const struct image_demotion *next)
-{
-    if (next->kind == DEMOTION_NONE)
-        return true;
-    bool still_follows = now->kind == DEMOTION_UNREACHED && next->kind == DEMOTION_SLOW;
-    if (next->kind > now->kind || next->fails_over > now->fails_over || still_follows ||
-        slice_equal(now->cause, RECOVERED))
-        return false;
-    return slice_is_null(now->partitions) ||
-           (!slice_is_null(next->partitions) && slice_equal(now->partitions, next->partitions));
-}
-
 /* Slowness counts only if it is seen most of the time, since single measurements scatter. */
 static void slowness_weigh(struct watched *w, struct health_verdict *v, int64_t now_ms)
 {
@@ -178,40 +165,34 @@ static void slowness_weigh(struct watched *w, struct health_verdict *v, int64_t 
         v->kind = DEMOTION_NONE;
 }
 
-/* Returns false if the demotion stays as it is. */
-static bool demotion_next(struct watched *w, const struct image_demotion *now,
-                          const struct health_verdict *v, int64_t now_ms,
-                          struct image_demotion *next)
+/* The demotion that the broker should have now. */
+static struct image_demotion demotion_due(struct watched *w, struct image_demotion has,
+                                          const struct health_verdict *v, int64_t now_ms)
 {
-    bool some = v->kind != DEMOTION_NONE && v->folders != HEALTH_ALL_FOLDERS;
-    *next = (struct image_demotion){.kind = (int8_t)v->kind,
-                                    .count = now->count,
-                                    .cause = v->kind != DEMOTION_NONE ? slice_from_text(v->cause)
-                                                                      : SLICE_NULL,
-                                    .partitions = some ? w->partitions : SLICE_NULL,
-                                    .fails_over = v->fails_over};
-    if (some && w->listed != v->folders)
-        return false;
-    if (now->kind == DEMOTION_NONE) {
-        next->count = now_ms - w->sick_ms < DEMOTION_FORGET_MS ? MIN(now->count, 1000) + 1 : 1;
-        return v->kind != DEMOTION_NONE;
+    int64_t since_ms = now_ms - w->sick_ms;
+    has.fails_over = v->fails_over; /* a leader that answers again shall hand over */
+    if ((int8_t)v->kind < has.kind && since_ms < DEMOTION_WAIT_MS)
+        return has;
+    if (v->kind == DEMOTION_NONE) {
+        if (has.kind == DEMOTION_NONE || since_ms >= wait_ms(has.count))
+            return (struct image_demotion){.count = has.count};
+        return (struct image_demotion){DEMOTION_SLOW, has.count, RECOVERED, has.partitions, false};
     }
-    if (!covers(now, next))
-        return true;
-    if (covers(next, now))
-        w->sick_ms = now_ms;
-    if (now_ms - w->sick_ms < DEMOTION_WAIT_MS) {
-        *next = *now; /* but a leader that answers again shall hand over */
-        next->fails_over = v->fails_over;
-        return next->fails_over != now->fails_over;
-    }
-    if (next->kind != DEMOTION_NONE || now_ms - w->sick_ms >= wait_ms(now->count))
-        return true;
-    *next = (struct image_demotion){.kind = now->kind == DEMOTION_STUCK ? DEMOTION_SLOW : now->kind,
-                                    .count = now->count,
-                                    .cause = RECOVERED,
-                                    .partitions = now->partitions};
-    return !slice_equal(now->cause, RECOVERED);
+    if (has.kind == DEMOTION_NONE)
+        has.count = since_ms < DEMOTION_FORGET_MS ? MIN(has.count, 1000) + 1 : 1;
+    w->sick_ms = now_ms;
+    return (struct image_demotion){(int8_t)v->kind, has.count, slice_from_text(v->cause),
+                                   v->folders == HEALTH_ALL_FOLDERS ? SLICE_NULL : w->partitions,
+                                   v->fails_over};
+}
+
+/* The figures in a cause change all the time. That is not worth a command. */
+static bool is_same(const struct image_demotion *a, const struct image_demotion *b)
+{
+    return a->kind == b->kind && a->fails_over == b->fails_over &&
+           slice_equal(a->cause, RECOVERED) == slice_equal(b->cause, RECOVERED) &&
+           slice_is_null(a->partitions) == slice_is_null(b->partitions) &&
+           slice_equal(a->partitions, b->partitions);
 }
 
 /* Returns whether the broker's demotion ends. */
@@ -219,29 +200,36 @@ static bool verdict_follow(struct watched *w, const struct image_broker *b,
                            const struct health_verdict *v, int64_t now_ms,
                            struct controller_effects *fx)
 {
-    struct demote_broker c = {.broker = {b->node_id, b->epoch}};
     w->folders = v->folders;
-    bool changes = demotion_next(w, &b->demotion, v, now_ms, &c.demotion) && now_ms >= w->demote_ms;
-    if (changes) {
-        w->demote_ms = now_ms + REPEAT_MS;
-        command_encode_demote_broker(controller_effects_add(fx), &c);
+    if (v->kind != DEMOTION_NONE && v->folders != HEALTH_ALL_FOLDERS && v->folders != w->listed)
+        return false; /* its next report lists the partitions in these folders */
+    struct demote_broker c = {{b->node_id, b->epoch}, demotion_due(w, b->demotion, v, now_ms)};
+    if (is_same(&c.demotion, &b->demotion) || now_ms < w->demote_ms)
+        return false;
+    w->demote_ms = now_ms + REPEAT_MS;
+    command_encode_demote_broker(controller_effects_add(fx), &c);
+    if (c.demotion.kind == DEMOTION_NONE) {
+        LOG_INFO("a demoted broker is well again", "node_id=%d", b->node_id);
+        return true;
     }
-    bool ends = changes && c.demotion.kind == DEMOTION_NONE;
-    if (changes && v->kind != DEMOTION_NONE && slice_equals_text(c.demotion.cause, v->cause)) {
-        w->sick_ms = now_ms;
+    if (c.demotion.kind == (int8_t)v->kind)
         LOG_WARN("demoting a broker", "node_id=%d kind=%s cause=\"%s\" returns_after_ms=%lld",
                  b->node_id, demotion_name(v->kind), v->cause,
                  (long long)wait_ms(c.demotion.count));
-    } else if (ends) {
-        LOG_INFO("a demoted broker is well again", "node_id=%d", b->node_id);
-    }
-    if (v->stale && !b->fenced && now_ms >= w->fence_ms) {
-        w->fence_ms = now_ms + REPEAT_MS;
-        LOG_WARN("fencing a broker", "node_id=%d reason=stale_metadata cause=\"%s\"", b->node_id,
-                 v->cause);
-        command_encode_fence_broker(controller_effects_add(fx), &c.broker);
-    }
-    return ends;
+    return false;
+}
+
+static void stale_fence(struct watched *w, const struct image_broker *b,
+                        const struct health_verdict *v, int64_t now_ms,
+                        struct controller_effects *fx)
+{
+    if (!v->stale || b->fenced || now_ms < w->fence_ms)
+        return;
+    w->fence_ms = now_ms + REPEAT_MS;
+    LOG_WARN("fencing a broker", "node_id=%d reason=stale_metadata cause=\"%s\"", b->node_id,
+             v->cause);
+    command_encode_fence_broker(controller_effects_add(fx),
+                                &(struct broker_change){b->node_id, b->epoch});
 }
 
 static void replaced_drop(struct demotions *d, const struct image *img)
@@ -279,6 +267,7 @@ bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms
         struct watched *w = watched_get(d, b, now_ms);
         slowness_weigh(w, &verdict, now_ms);
         ends |= verdict_follow(w, b, &verdict, now_ms, fx);
+        stale_fence(w, b, &verdict, now_ms, fx);
     }
     vec_deinit(&heard);
     return ends;

@@ -1,12 +1,12 @@
 /*
  * Turns the verdicts of health.h into commands. Pure.
  *
- * A demotion begins at once. Slowness has to last first. Meanwhile the broker pauses the copying of
- * replicas, which may be the cause.
+ * The demotion is the verdict. Only slowness has to last first. Meanwhile the broker pauses the
+ * copying of replicas, which may be the cause.
  *
- * A demotion ends when the broker has been well for a wait that doubles with each demotion in a
- * row. The metadata has their number, so a new controller waits as long. After the shortest wait it
- * counts as recovered: it still gives way as a leader, but no partition has to do without it.
+ * A demotion becomes milder only after DEMOTION_WAIT_MS. That wait doubles with each demotion in a
+ * row, but for the rest of it a broker that is well counts as slow: it gives way as a leader, and
+ * no partition has to do without it. The metadata has the count, so a new controller waits as long.
  */
 #pragma once
 

@@ -122,7 +122,7 @@ KIT_TEST(a_broker_waits_longer_each_time_also_with_a_new_controller)
 KIT_TEST(a_recovered_broker_that_fails_again_is_demoted_as_before)
 {
     struct world *w = *state;
-    const char *const recovered[] = {",,", ",unreached,", ",unreached,"};
+    const char *const recovered[] = {",,", ",slow,", ",slow,"};
     FOR_EACH (then, recovered, 3) {
         w->of[1].cut_ms[2] = w->now_ms;
         assert_string_equal(after(w, 3000), ",unreached,");
@@ -133,6 +133,19 @@ KIT_TEST(a_recovered_broker_that_fails_again_is_demoted_as_before)
         assert_false(broker(w, 2)->demotion.fails_over);
         assert_string_equal(after(w, DEMOTION_WAIT_MS - STEP_MS), *then);
     }
+}
+
+KIT_TEST(a_disk_that_is_slow_between_its_hangs_stays_stuck)
+{
+    struct world *w = *state;
+    for (int i = 0; i < 5; i++) {
+        w->of[1] = (struct harm){.hung_ms = w->now_ms};
+        assert_string_equal(after(w, 2000), "stuck,,");
+        w->of[1] = (struct harm){.sync_us = 400000};
+        assert_string_equal(after(w, 2500), "stuck,,");
+    }
+    assert_string_equal(after(w, 2500), "slow,,");
+    assert_int_equal(broker(w, 1)->demotion.count, 1);
 }
 
 KIT_TEST(only_a_leader_that_cannot_hand_over_is_failed_over)
