@@ -45,7 +45,8 @@ static void end(const struct image *img, const struct image_topic *t, int32_t in
 static bool is_overdue(const struct image *img, const struct image_topic *t, int32_t index,
                        int64_t waited_ms)
 {
-    if (demotion_hands_over(img, t, index))
+    const struct image_partition *p = &t->partitions[index];
+    if (demotion_hands_over(img, t->id, index, p->leader, p->successor))
         return waited_ms >= OVERDUE_DEMOTED_MS;
     int count;
     const struct image_share *rows = image_shares(img, &count);
@@ -57,18 +58,10 @@ static bool is_overdue(const struct image *img, const struct image_topic *t, int
     return true;
 }
 
-static int64_t look_ms(const struct image *img)
-{
-    FOR_EACH (b, img->brokers, img->brokers_count)
-        if ((*b)->demotion.kind != DEMOTION_NONE)
-            return OVERDUE_DEMOTED_LOOK_MS;
-    return OVERDUE_LOOK_MS;
-}
-
 void overdue_tick(struct overdue *o, const struct image *img, int64_t now_ms,
                   struct controller_effects *fx)
 {
-    if (now_ms < o->looked_ms + look_ms(img) || (o->index == img->index && o->since.count == 0))
+    if (now_ms < o->looked_ms + OVERDUE_LOOK_MS || (o->index == img->index && o->since.count == 0))
         return;
     struct overdue next = {.looked_ms = now_ms, .index = img->index};
     FOR_EACH (t, img->topics, img->topics_count)

@@ -6,11 +6,10 @@
 #include "proto/handover.h"
 
 #define OVERDUE_MS      (HANDOVER_MAX_MS + 3000)
-#define OVERDUE_LOOK_MS 2000
+#define OVERDUE_LOOK_MS 250
 /* A slow leader needs a few of its syncs to learn of its successor. But writes wait meanwhile, and
  * a demotion shall cost them less than 5 s. */
-#define OVERDUE_DEMOTED_MS      3000
-#define OVERDUE_DEMOTED_LOOK_MS 250
+#define OVERDUE_DEMOTED_MS 3000
 
 /* All zero at first. */
 struct overdue {

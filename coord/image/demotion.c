@@ -57,103 +57,128 @@ const char *demotion_name(enum demotion_kind kind)
     return NAMES[kind];
 }
 
-bool broker_is_demoted(const struct image *img, int32_t node_id)
+/* --- Who is demoted --- */
+
+static const struct image_demotion WELL;
+
+static const struct image_demotion *of_broker(const struct image *img, int32_t node_id)
 {
     const struct image_broker *b = image_find_broker(img, node_id);
-    return b != NULL && b->demotion.kind != DEMOTION_NONE;
+    return b != NULL ? &b->demotion : &WELL;
+}
+
+static const struct image_demotion *of_replica(const struct image *img, struct uuid topic_id,
+                                               int32_t index, int32_t node_id)
+{
+    const struct image_demotion *d = of_broker(img, node_id);
+    struct slice list = d->partitions;
+    struct listed item = listed_of(topic_id, index);
+    bool meant = slice_is_null(list) || bsearch(&item, list.data, list.size / sizeof(item),
+                                                sizeof(item), listed_compare) != NULL;
+    return meant ? d : &WELL;
+}
+
+bool broker_is_demoted(const struct image *img, int32_t node_id)
+{
+    return of_broker(img, node_id)->kind != DEMOTION_NONE;
 }
 
 bool broker_is_stuck(const struct image *img, int32_t node_id)
 {
-    const struct image_broker *b = image_find_broker(img, node_id);
-    return b != NULL && b->demotion.kind == DEMOTION_STUCK;
+    return of_broker(img, node_id)->kind == DEMOTION_STUCK;
 }
 
 enum demotion_kind demotion_of(const struct image *img, struct uuid topic_id, int32_t index,
                                int32_t node_id)
 {
-    const struct image_broker *b = image_find_broker(img, node_id);
-    if (b == NULL || b->demotion.kind == DEMOTION_NONE)
-        return DEMOTION_NONE;
-    struct slice list = b->demotion.partitions;
-    struct listed item = listed_of(topic_id, index);
-    bool meant = slice_is_null(list) || bsearch(&item, list.data, list.size / sizeof(item),
-                                                sizeof(item), listed_compare) != NULL;
-    return meant ? (enum demotion_kind)b->demotion.kind : DEMOTION_NONE;
+    return (enum demotion_kind)of_replica(img, topic_id, index, node_id)->kind;
 }
+
+/* --- Who leads --- */
 
 bool demotion_fails_over(const struct image *img, struct uuid topic_id, int32_t index,
                          int32_t node_id)
 {
-    return demotion_of(img, topic_id, index, node_id) != DEMOTION_NONE &&
-           image_find_broker(img, node_id)->demotion.fails_over;
+    return of_replica(img, topic_id, index, node_id)->fails_over;
 }
 
 /* An unreached leader can commit only alone. Where that is not enough, a leader with a full disk is
  * better, because others can catch up with it and take over. */
 int demotion_rank(const struct image *img, struct uuid topic_id, int32_t index, int32_t node_id)
 {
-    enum demotion_kind kind = demotion_of(img, topic_id, index, node_id);
-    if (kind == DEMOTION_NONE || !demotion_fails_over(img, topic_id, index, node_id))
-        return 2 * (int)kind;
+    const struct image_demotion *d = of_replica(img, topic_id, index, node_id);
+    if (!d->fails_over)
+        return 2 * d->kind;
     const struct image_topic *topic = image_find_topic_by_id(img, topic_id);
     bool commits_alone = topic_config_number(img, topic, "min.insync.replicas", NULL) == 1;
-    return 2 * (int)kind + (commits_alone ? 1 : DEMOTION_KINDS);
+    return 2 * d->kind + (commits_alone ? 1 : DEMOTION_KINDS);
 }
 
-bool demotion_hands_over(const struct image *img, const struct image_topic *topic, int32_t index)
+bool demotion_hands_over(const struct image *img, struct uuid topic_id, int32_t index,
+                         int32_t leader, int32_t successor)
 {
-    const struct image_partition *p = &topic->partitions[index];
-    return p->successor >= 0 && level_of(img) >= LEVEL_MILD_DEMOTIONS &&
-           demotion_rank(img, topic->id, index, p->successor) <
-               demotion_rank(img, topic->id, index, p->leader);
+    return level_of(img) >= LEVEL_MILD_DEMOTIONS &&
+           !demotion_fails_over(img, topic_id, index, leader) &&
+           demotion_rank(img, topic_id, index, successor) <
+               demotion_rank(img, topic_id, index, leader);
 }
 
-static bool is_only_slow(const struct image *img, const struct image_topic *topic, int32_t index,
-                         int32_t node_id)
+/* --- Who is in the ISR --- */
+
+/* A demoted member stays in an ISR of up to this size, or of min.insync.replicas. */
+static const int STAYS_UP_TO[DEMOTION_KINDS] = {
+    [DEMOTION_SLOW] = 2, [DEMOTION_UNREACHED] = IMAGE_REPLICAS_MAX, [DEMOTION_STUCK] = 1};
+
+static bool is_only_slow(const struct isr_facts *f, int32_t node_id)
 {
-    return demotion_of(img, topic->id, index, node_id) == DEMOTION_SLOW &&
-           image_replica_able(img, &topic->partitions[index], node_id);
+    return demotion_of(f->img, f->topic_id, f->index, node_id) == DEMOTION_SLOW &&
+           image_replica_able(f->img, f->p, node_id);
 }
 
-/* While the other replicas are still being copied, the slow ones need not set the pace. */
-bool demotion_move_needs(const struct image *img, struct uuid topic_id, int32_t index,
-                         const int32_t *isr, int isr_count, int32_t node_id)
+/* While other replicas are still being copied, the slow ones need not set the pace. */
+static bool move_awaits_only_slow(const struct isr_facts *f, const int32_t *isr, int count)
 {
-    const struct image_topic *topic = image_find_topic_by_id(img, topic_id);
-    const struct image_partition *p = &topic->partitions[index];
-    if (p->adding_count + p->removing_count == 0 || level_of(img) < LEVEL_MILD_DEMOTIONS)
+    const struct image_partition *p = f->p;
+    if (p->adding_count + p->removing_count == 0 || level_of(f->img) < LEVEL_MILD_DEMOTIONS)
         return false;
     FOR_EACH (id, p->replicas, p->replicas_count)
-        if (!ids_contain(p->removing, p->removing_count, *id) &&
-            !ids_contain(isr, isr_count, *id) && !is_only_slow(img, topic, index, *id))
+        if (!ids_contain(p->removing, p->removing_count, *id) && !ids_contain(isr, count, *id) &&
+            !is_only_slow(f, *id))
             return false;
-    return is_only_slow(img, topic, index, node_id) &&
-           !ids_contain(p->removing, p->removing_count, node_id);
+    return true;
 }
 
-bool demotion_excludes(enum demotion_kind replica, enum demotion_kind leader, int others,
-                       int min_isr)
+int demotion_thin_out(const struct isr_facts *f, int32_t *isr, int count)
 {
-    if (replica <= leader || replica == DEMOTION_UNREACHED)
-        return false;
-    return others >= (replica == DEMOTION_SLOW ? MAX(min_isr, 2) : min_isr);
+    enum demotion_kind leader = demotion_of(f->img, f->topic_id, f->index, f->leader);
+    for (enum demotion_kind kind = DEMOTION_STUCK; kind > leader; kind--) {
+        if (kind == DEMOTION_SLOW && move_awaits_only_slow(f, isr, count))
+            break;
+        for (int i = count; i-- > 0;) {
+            if (count > MAX(STAYS_UP_TO[kind], f->min_isr) &&
+                demotion_of(f->img, f->topic_id, f->index, isr[i]) == kind) {
+                count--;
+                memmove(isr + i, isr + i + 1, (size_t)(count - i) * sizeof(*isr));
+            }
+        }
+    }
+    return count;
 }
 
+/* A replica may not join an ISR that would put it out again. */
 static bool is_excluded(const struct image *img, const struct image_topic *topic, int32_t index,
                         int32_t node_id)
 {
     const struct image_partition *p = &topic->partitions[index];
-    enum demotion_kind kind = demotion_of(img, topic->id, index, node_id);
-    if (kind == DEMOTION_NONE || ids_contain(p->isr, p->isr_count, node_id) ||
-        demotion_move_needs(img, topic->id, index, p->isr, p->isr_count, node_id))
+    if (ids_contain(p->isr, p->isr_count, node_id))
         return false;
-    int others = 0; /* a slow replica may take the place of a stuck one */
-    FOR_EACH (id, p->isr, p->isr_count)
-        others +=
-            kind == DEMOTION_STUCK || demotion_of(img, topic->id, index, *id) != DEMOTION_STUCK;
-    return demotion_excludes(kind, demotion_of(img, topic->id, index, p->leader), others,
-                             (int)topic_config_number(img, topic, "min.insync.replicas", NULL));
+    int min_isr = (int)topic_config_number(img, topic, "min.insync.replicas", NULL);
+    struct isr_facts f = {img, p, topic->id, index, p->leader, min_isr};
+    int32_t isr[IMAGE_REPLICAS_MAX + 1];
+    memcpy(isr, p->isr, (size_t)p->isr_count * sizeof(*isr));
+    isr[p->isr_count] = node_id;
+    int count = demotion_thin_out(&f, isr, p->isr_count + 1);
+    return !ids_contain(isr, count, node_id);
 }
 
 uint32_t partition_absent(const struct image *img, const struct image_topic *topic, int32_t index)
@@ -171,10 +196,10 @@ uint32_t partition_in_reserve(const struct image *img, const struct image_topic 
                               int32_t index)
 {
     const struct image_partition *p = &topic->partitions[index];
+    struct isr_facts f = {.img = img, .p = p, .topic_id = topic->id, .index = index};
     uint32_t reserve = 0;
-    for (int i = 0; p->isr_count < p->replicas_count && i < p->replicas_count; i++)
-        if (p->leader >= 0 && is_only_slow(img, topic, index, p->replicas[i]) &&
-            is_excluded(img, topic, index, p->replicas[i]))
+    for (int i = 0; i < p->replicas_count; i++)
+        if (is_excluded(img, topic, index, p->replicas[i]) && is_only_slow(&f, p->replicas[i]))
             reserve |= 1u << i;
     return reserve;
 }

@@ -3,14 +3,16 @@
  * It gives up its roles as far as the others can go on without it. A new registration ends the
  * demotion.
  *
- *   kind        leads and coordinates        stays in an ISR
- *   SLOW        if no better replica can     that needs it: for min.insync.replicas, for a second
- *                                            copy, or to end a move
- *   UNREACHED   likewise                     always
- *   STUCK       likewise                     that needs it for min.insync.replicas
+ *   kind        stays in an ISR of up to                  takes planned work   keeps its clients
+ *   SLOW        2, or any size if a move waits for that   if no other can      yes
+ *   UNREACHED   any size                                  if no other can      no
+ *   STUCK       1                                         no                   no
  *
- * Its leaders hand over (../metadata/metadata_handover.c), so no record is lost. With `fails_over`
- * they cannot, because followers get nothing from them. Then they are replaced at once.
+ * Each also stays for min.insync.replicas, and beside a leader that is no better.
+ *
+ * The replica with the best rank leads. A worse leader hands over
+ * (../metadata/metadata_handover.c), so no record is lost. With `fails_over` it cannot, because
+ * followers get nothing from it. Then it is replaced at once.
  */
 #pragma once
 
@@ -48,15 +50,22 @@ enum demotion_kind demotion_of(const struct image *img, struct uuid topic_id, in
 int demotion_rank(const struct image *img, struct uuid topic_id, int32_t index, int32_t node_id);
 bool demotion_fails_over(const struct image *img, struct uuid topic_id, int32_t index,
                          int32_t node_id);
-/* Whether the leader is handing over to a better replica. */
-bool demotion_hands_over(const struct image *img, const struct image_topic *topic, int32_t index);
-/* Whether a replica has to stay out of an ISR that has `others` members without it. */
-bool demotion_excludes(enum demotion_kind replica, enum demotion_kind leader, int others,
-                       int min_isr);
-/* The exception: with this ISR, the partition's move waits only for slow replicas, and this is one
- * of them. */
-bool demotion_move_needs(const struct image *img, struct uuid topic_id, int32_t index,
-                         const int32_t *isr, int isr_count, int32_t node_id);
+/* Whether the leader stays until it has handed over to this successor, which is a better one. */
+bool demotion_hands_over(const struct image *img, struct uuid topic_id, int32_t index,
+                         int32_t leader, int32_t successor);
+
+/* What decides about the members of an ISR. */
+struct isr_facts {
+    const struct image *img;
+    const struct image_partition *p;
+    struct uuid topic_id;
+    int32_t index;
+    int32_t leader; /* in an election, the next one */
+    int min_isr;
+};
+
+/* Removes the demoted members that need not stay, the worst first. Returns how many are left. */
+int demotion_thin_out(const struct isr_facts *f, int32_t *isr, int count);
 /* The replicas that may not join the ISR now, with one bit for each position: they are down,
  * stopping, offline or demoted. */
 uint32_t partition_absent(const struct image *img, const struct image_topic *topic, int32_t index);

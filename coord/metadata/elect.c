@@ -178,11 +178,9 @@ static bool fails_over(const struct election *e, int32_t node_id)
     return demotion_fails_over(e->img, e->topic_id, e->index, node_id);
 }
 
-/* Whether the leader stays until it has handed over to this better replica. */
 static bool hands_over_to(const struct election *e, int32_t node_id)
 {
-    return rank(e, node_id) < rank(e, e->leader) && !fails_over(e, e->leader) &&
-           level_of(e->img) >= LEVEL_MILD_DEMOTIONS;
+    return demotion_hands_over(e->img, e->topic_id, e->index, e->leader, node_id);
 }
 
 int32_t election_first_able(const struct election *e, const int32_t *among, int count)
@@ -193,19 +191,6 @@ int32_t election_first_able(const struct election *e, const int32_t *among, int 
             (best < 0 || rank(e, *id) < rank(e, best)))
             best = *id;
     return best;
-}
-
-/* Demoted members leave as long as enough others stay, the worst first. */
-static void drop_demoted(const struct election *e, struct election_ids *isr)
-{
-    enum demotion_kind leader = election_demotion(e, e->leader);
-    for (enum demotion_kind kind = DEMOTION_STUCK; kind > leader; kind--)
-        for (int i = isr->count; i-- > 0;)
-            if (election_demotion(e, isr->items[i]) == kind &&
-                demotion_excludes(kind, leader, isr->count - 1, e->min_isr) &&
-                !demotion_move_needs(e->img, e->topic_id, e->index, isr->items, isr->count,
-                                     isr->items[i]))
-                election_remove(isr, isr->items[i]);
 }
 
 /* When no other replica can lead, a leader that is shutting down goes on until it stops. */
@@ -226,8 +211,9 @@ static void prune(struct election *e, bool all)
         if (all ? election_is_able(e, id) : !election_has(&e->unsure, id))
             election_add(&kept, id);
     }
+    struct isr_facts facts = {e->img, e->p, e->topic_id, e->index, e->leader, e->min_isr};
     if (all)
-        drop_demoted(e, &kept);
+        kept.count = demotion_thin_out(&facts, kept.items, kept.count);
     election_set_isr(e, kept.items, kept.count);
     for (int i = 0; e->by_logs && i < e->offline.count; i++)
         election_remove(&e->elr, e->offline.items[i]);

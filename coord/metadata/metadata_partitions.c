@@ -41,8 +41,6 @@ static bool settled(const struct image *img, const struct image_partition *p, in
 {
     if (!image_broker_active(img, p->leader) || has_demoted_member(img, p))
         return false;
-    if (p->successor >= 0 && level_of(img) >= LEVEL_MILD_DEMOTIONS)
-        return false; /* the leader's demotion may have ended */
     if (ids_contain(p->elr, p->elr_count, unclean))
         return false;
     for (int i = 0; i < p->isr_count; i++) {

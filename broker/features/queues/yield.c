@@ -62,7 +62,8 @@ void queues_put_off(void *state, const struct image *img, struct map *handovers)
         if (p == NULL || p->leader != s->parts.self->id)
             continue;
         mutex_lock(&q->lock);
-        if (p->successor < 0 || demotion_hands_over(img, topic, key.partition))
+        if (p->successor < 0 ||
+            demotion_hands_over(img, topic->id, key.partition, p->leader, p->successor))
             yield_call_off(q);
         else if (yield_step(q))
             map_put(handovers, MAP_KEY(key), s);

@@ -128,7 +128,7 @@ static void expect_replaced_after(int64_t wait_ms, bool has_queue)
         assert_int_equal(KIT_RUN(&k, put_shares, &c), ERR_NONE);
     }
     elect(&k);
-    for (int64_t ms = 0; ms < wait_ms; ms += 100)
+    for (int64_t ms = 0; ms < wait_ms; ms += 50)
         overdue_tick(&o, kit_image(&k), ms, &fx);
     assert_int_equal(fx.commands.count, 0);
     overdue_tick(&o, kit_image(&k), wait_ms + OVERDUE_LOOK_MS, &fx);
@@ -151,7 +151,7 @@ TEST(a_demoted_leader_has_only_a_short_time)
     int64_t ms = 0;
     while (fx.commands.count == 0)
         overdue_tick(&o, kit_image(&k), ms += 50, &fx);
-    assert_in_range(ms, OVERDUE_DEMOTED_MS, OVERDUE_DEMOTED_MS + 2 * OVERDUE_DEMOTED_LOOK_MS);
+    assert_in_range(ms, OVERDUE_DEMOTED_MS, OVERDUE_DEMOTED_MS + 2 * OVERDUE_LOOK_MS);
     assert_int_equal(kit_run(&k, fx.commands.items), ERR_NONE);
     assert_int_equal(kit_partition(&k, "t", 0)->leader, 2);
     controller_effects_deinit(&fx);
