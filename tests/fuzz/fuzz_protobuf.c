@@ -35,8 +35,14 @@ static const struct fuzz_sample SAMPLES[] = {
      "message A{optional google.protobuf.Value v=1;map<string,bool> m=2;}"
      "message B{optional google.protobuf.Value v=1;map<string,bool> m=2;reserved 9 to 2000000000;}"
      "extend google.protobuf.FileOptions{optional google.protobuf.Any a=5000;}",
-     "{\"@type\":\"B\",\"v\":{\"@type\":\"google.protobuf.Value\",\"number_value\":\"NaN\"},"
+     "{\"@type\":\"B\",\"v\":{\"@google.protobuf.Value\":{\"number_value\":\"NaN\"}},"
      "\"m\":[{\"key\":{\"base64\":\"/w==\"},\"value\":true}]}"},
+    {"package google.protobuf;import 'google/protobuf/struct.proto';option deprecated=true;"
+     "message FeatureSet{optional Edition e=1;optional Struct s=2;}enum Edition{EDITION_MAX=1;}",
+     "{\"e\":1,\"s\":{\"@google.protobuf.Struct\":{\"fields\":{\"@google.protobuf.Value\":1}}}}"},
+    {"package google.protobuf;import 'google/protobuf/descriptor.proto';"
+     "message M{optional FeatureSet f=1;optional FileOptions o=2;}message FeatureSet{}",
+     "{\"f\":{},\"o\":{\"features\":{\"enum_type\":1}}}"},
 };
 
 static void read_text(struct slice input)
