@@ -54,7 +54,8 @@ def test_changing_the_settings_of_a_topic(shop):
 
 
 def test_checking_the_clocks(shop):
-    assert "the clocks agree" in run_block(shop, "clocks.md", "Clocks", swap={"-b kafka1:9092": ""})
+    said = run_block(shop, "recovery.md", "A clock is wrong", swap={"-b kafka1:9092": ""})
+    assert "the clocks agree" in said
 
 
 @pytest.mark.skipif(not shutil.which("curl"), reason="curl is not installed")

@@ -23,9 +23,9 @@ def values(cluster, topic):
 
 def test_making_backups_and_restoring_a_cluster(cluster, tmp_path):
     acks = loaded(cluster, "orders", replicas=2)
-    (monday, tuesday), = manual.blocks("node-backups.md", "Making a backup")
-    (verify,), *_ = manual.blocks("node-backups.md", "Checking a backup")
-    (restore,), = manual.blocks("node-backups.md", "Restoring a cluster")
+    (monday, tuesday), = manual.blocks("backup.md", "Backups of single nodes")
+    (verify,), *_ = manual.blocks("backup.md", "Checking a node's backup")
+    (restore,), = manual.blocks("backup.md", "Restoring from the backups of nodes")
     words = {node: {"/backup/": f"{tmp_path}/{node}/"} for node in (1, 2, 3)}
     for command in monday, tuesday, verify:
         for node in 1, 2, 3:
@@ -61,7 +61,7 @@ def test_most_voters_lost_for_good(cluster):
 
 def test_restoring_a_snapshot_and_putting_a_stray_back(cluster):
     (snapshot, restore), = manual.blocks("recovery.md", "From a snapshot")
-    (put_back,), *_ = manual.blocks("backup.md", "Putting a stray folder back")
+    (put_back,), *_ = manual.blocks("recovery.md", "Putting a stray folder back")
     cluster.write(cluster.create_topic("older"), [b"first"])
     manual.run(snapshot, cluster, 1)
     cluster.create_topic("orders")

@@ -316,7 +316,7 @@ def test_the_commands_of_the_manual_work(nodes, tmp_path, monkeypatch):
     words = {"$api": f"-f --noproxy '*' http://127.0.0.1:{Api(nodes).port}/api/v1"}
     for heading, shown in (("First steps", f'{{"id":{LARGE}}}'), ("Managing schemas", "Deleted"),
                            ("The console", '{\\"id\\":7}')):
-        (block,) = manual.blocks("decoding.md", heading)
+        (block,) = manual.blocks("schemas.md", heading)
         assert shown in [manual.run(command, nodes, 1, words) for command in block][-1]
 
 

@@ -69,7 +69,7 @@ def await_end(cluster, topic, offset):
 def test_the_manuals_commands_let_a_real_serializer_pass_and_nothing_else(nodes, registry):
     nodes.create_topic("orders")
     assert not [name for name in Side(nodes).settings("orders") if "validation" in name]
-    for command, in manual.blocks("validation.md", "Switch it on"):
+    for command, in manual.blocks("schemas.md", "Validation"):
         manual.run(f"{command} -b {nodes.bootstrap()}", nodes, 1)
     with nodes.connect(nodes.leader("orders")) as conn:
         until(lambda: "content.validation" in str(api.describe_configs(conn, 2, "orders")))

@@ -137,8 +137,8 @@ def test_nothing_is_overwritten(saved):
 
 def test_one_topic_comes_back_by_the_steps_of_the_manual(saved, tmp_path):
     cluster, port = saved.cluster, port_block()
-    text = (ROOT / "docs" / "node-backups.md").read_text()
-    text = text.partition("## Getting one topic back")[2]
+    text = (ROOT / "docs" / "backup.md").read_text()
+    text = text.partition("## One topic from a node's backup")[2].partition("\n#")[0]
     for old, new in (("1:19092", f"1:{port}"), ("1:19093", f"1:{port + 1}"), ("/srv/", ""),
                      ("/backup/monday", f"'{saved.backups[1]}'"),
                      ("produce orders", f"produce again -b {cluster.bootstrap()}")):
@@ -243,7 +243,7 @@ def test_node_does_not_start_from_a_damaged_backup(saved, tmp_path, harm):
                          ids=["value", "offset", "missing"])
 def test_rest_of_a_damaged_backup_comes_back_by_the_steps_of_the_manual(saved, tmp_path, harm):
     cluster, copy = saved.cluster, shutil.copytree(saved.backups[2], tmp_path / "copy")
-    _, (restore_rest,), (dump,) = manual.blocks("node-backups.md", "Checking a backup")
+    _, (restore_rest,), (dump,) = manual.blocks("backup.md", "Checking a node's backup")
     harm(copy / "trimmed-0" / f"{2:020}.log")
     flip_bit(copy / "orders-0/partition.metadata", 25)
     shutil.rmtree(copy / "empty-0")

@@ -16,7 +16,7 @@ from ports import port_block
 from raw import records
 from tiers import Tier, tier_settings
 
-SETTINGS, (RESTORE, _), _ = manual.blocks("node-backups.md", "Getting one topic back")
+SETTINGS, (RESTORE, _), _ = manual.blocks("backup.md", "One topic from a node's backup")
 
 
 class Spare:

@@ -74,7 +74,7 @@ def restart(cluster, end):
 
 def test_the_commands_of_the_manual(shared):
     def page(heading, block=0):
-        return "".join(run(shared, line) for line in manual.blocks("undelete.md", heading)[block])
+        return "".join(run(shared, line) for line in manual.blocks("backup.md", heading)[block])
 
     shared.create_topic("orders", 3, retention_ms="123456789")
     write(shared, "orders", "a", "b", "c")
