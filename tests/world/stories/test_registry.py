@@ -78,6 +78,7 @@ def test_on_a_slow_disk_each_new_schema_gets_one_id_and_no_known_one_waits(nodes
     assert sorted(given for _, given in answered) == list(range(2, 14))
     for node in registries:
         cluster.kill(node)
+        cluster.disk(node).sync_ns = MS  # an election on such disks needs a longer timeout
     cluster.up_again()
     for r in registries.values():
         assert {(v["subject"], v["id"]) for v in r.get("/schemas?subjectPrefix=S")} == answered
