@@ -27,12 +27,16 @@ void log_forget_loss(struct log *log);
 /* A follower does not get past `offset`. The next read from there is checked (first_read.h). */
 void log_doubt_offset(struct log *log, int64_t offset);
 
+/* log_read() checks the offset of the batch at which it begins. But it finds the newest batches
+ * without a look at the file. After this call, a read from `offset` checks such a batch as well. */
+void log_check_recent(struct log *log, int64_t offset);
+
 /* Shortens a leader's answer to what comes before a gap, if this log was never compacted. The topic
  * may have been compacted before this replica was made, or a batch's offset may be damaged, which
  * no checksum covers. A damaged batch would reach into the next one, or beyond the leader's end. So
  * a gap is accepted if the next batch is in the answer and fits. Otherwise the answer must begin
- * with the gap, because a leader checks the batch at which it begins to read, and the batch must
- * end at or below end_offset_max.
+ * with the gap, and the batch must end at or below end_offset_max. The leader has then checked it
+ * against its own log (log_check_recent()).
  *   ERR_CORRUPT_MESSAGE  the answer begins with a gap that is not accepted */
 enum error_code log_refuse_gap(struct log *log, struct slice *records,
                                int64_t end_offset_max) MUST_CHECK;

@@ -2,6 +2,7 @@
  * the disk. */
 #include <errno.h>
 
+#include "replication/log/log_doubt.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_purges.h"
 
@@ -39,6 +40,15 @@ static int find_batch(struct log *log, struct segment *seg, int64_t offset, int6
     int found = segment_find(seg, offset, position, &h);
     *base_offset = found > 0 ? h.base_offset : seg->end_offset;
     return found;
+}
+
+void log_check_recent(struct log *log, int64_t offset)
+{
+    const struct log_mark *mark = mark_find(log, offset);
+    struct batch_header h;
+    if (mark != NULL && (segment_header_at(log_active(log), mark->position, &h) <= 0 ||
+                         h.base_offset != mark->base_offset))
+        log_clear_marks(log); /* find_batch() then walks the file, and reports what is wrong */
 }
 
 /* Finds the largest batch boundary <= upto. `from` is a boundary. */

@@ -419,6 +419,14 @@ static int64_t read_end(const struct partition *p, enum partition_read_upto upto
     return upto == READ_TO_LOG_END ? log_end_offset(p->log) : p->high_watermark;
 }
 
+/* Whether a follower would believe a gap at `offset`: see gap_end_max() in partition_follower.c.
+ * The usual one would not, which is in the ISR and asks for uncommitted records. */
+static bool gap_is_believed(const struct partition *p, int64_t offset)
+{
+    return offset < p->high_watermark || p->state.isr_count < p->state.replicas_count ||
+           partition_is_mirrored(p);
+}
+
 enum error_code partition_read(struct partition *p, int64_t offset, int32_t last_fetched_epoch,
                                enum partition_read_upto upto, int32_t bytes_max, bool at_least_one,
                                struct partition_read *out)
@@ -476,6 +484,8 @@ enum error_code partition_read_within(struct partition *p, int64_t offset,
     if (offset >= limits.end_offset || limits.bytes_max < 0 ||
         (limits.bytes_max == 0 && !limits.at_least_one))
         return ERR_NONE;
+    if (upto == READ_TO_LOG_END && gap_is_believed(p, offset))
+        log_check_recent(p->log, offset);
     enum error_code err = log_read(p->log, offset, &limits, &out->log);
     if (out->log.end_offset > 0)
         out->end =

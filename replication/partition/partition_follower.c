@@ -109,7 +109,8 @@ static enum error_code recover_out_of_range(struct partition *p, const struct fe
 
 /* Only committed records are compacted, so the batch after a gap ends below the leader's high
  * watermark. But a mirror gets its gaps from the source. And a watermark that has not passed a
- * follower outside the ISR may be waiting for it to return. */
+ * follower outside the ISR may be waiting for it to return. The leader checks its batch in all
+ * these cases: gap_is_believed() in partition.c must cover them. */
 static int64_t gap_end_max(const struct partition *p, const struct fetched *answer)
 {
     bool tells = partition_node_in(p->state.isr, p->state.isr_count, p->node_id) ||

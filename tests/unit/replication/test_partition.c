@@ -4,7 +4,9 @@
 #include <sys/stat.h>
 
 #include "replication/log/files/partition_metadata.h"
+#include "replication/log/log_doubt.h"
 #include "replication/partition/partition_handover.h"
+#include "replication/partition/partition_internal.h"
 
 static struct partition *partition_open(int32_t min_isr)
 {
@@ -727,4 +729,69 @@ int main(void)
 {
     log_set_level(LOG_LEVEL_OFF);
     return unit_run(NULL, NULL);
+}
+
+/* A leader with batches of one record at 0 and 1, and of five at 2. The second batch says on the
+ * disk that it begins at 3. Returns what a follower that ends at 1 has after one fetch. */
+static int64_t end_after_damaged_offset(int isr_count, int64_t high_watermark)
+{
+    struct partition *p = partition_open(3);
+    struct partition_effects fx = {0};
+    struct partition_state s = state_of(2, 3, 1, isr_count);
+    struct partition_read read;
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    append_as_follower(p, 3, 0, 1);
+    struct log *log = partition_log(p);
+    int64_t position = log_size_bytes(log);
+    append(log, 1, 3);
+    int32_t size = (int32_t)(log_size_bytes(log) - position);
+    append(log, 5, 3);
+    assert_int_equal(flush(log), ERR_NONE);
+    s = state_of(1, 4, 2, isr_count);
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    partition_raise_watermark(p, high_watermark, &fx);
+
+    struct segment *seg = log_active(log);
+    assert_int_equal(segment_acquire(seg), 0);
+    assert_int_equal(fs_write_at(&fs_real, seg->log.file, "\3", 1, position + 7), 0);
+    segment_release(seg);
+    struct buffer bytes = {0};
+    enum error_code err = partition_read(p, 1, 3, READ_TO_LOG_END, size, true, &read);
+    if (err == ERR_NONE) {
+        assert_int_equal(pread(read.log.range.fd, buffer_reserve(&bytes, size), size, position),
+                         size);
+        bytes.size = (size_t)size;
+        read.log.range.release(read.log.range.owner);
+    }
+    assert_true(err == ERR_NONE || log_take_suspicion(log)); /* the scrubber hears of it */
+    assert_int_equal(log_delete(partition_take_log(p)), 0);
+    partition_free(p);
+
+    p = partition_open(3);
+    s = state_of(2, 3, 1, 3);
+    s.isr[0] = 3;
+    s.isr[2] = 1; /* this follower is the first to be outside the ISR */
+    s.isr_count = isr_count;
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    append_as_follower(p, 3, 0, 1);
+    struct fetched answer = {.error_code = err,
+                             .leader_epoch = 3,
+                             .records = buffer_slice(&bytes),
+                             .high_watermark = read.high_watermark,
+                             .diverging_epoch = -1};
+    (void)!partition_fetched(p, &answer, 1, &fx);
+    int64_t end = log_end_offset(partition_log(p));
+    buffer_deinit(&bytes);
+    assert_int_equal(log_delete(partition_take_log(p)), 0);
+    partition_free(p);
+    return end;
+}
+
+/* The batch fills the answer, so the follower does not see that it reaches into the next one. */
+LOG_TEST(a_recent_batch_with_a_damaged_offset_is_not_taken_for_a_gap)
+{
+    for (int isr_count = 3; isr_count >= 2; isr_count--) {
+        assert_int_equal(end_after_damaged_offset(isr_count, 1), 1);
+        assert_int_equal(end_after_damaged_offset(isr_count, 7), 1);
+    }
 }
