@@ -1,29 +1,48 @@
 /*
- * The owner of the end of a log. No other code of a running replica truncates it, empties it, or
- * sets its records aside. (The front belongs to partition_holds.c. What a start does with a torn or
- * damaged log is in ../log/recovery/.)
+ * The owner of the end of a log. No other code truncates an open log of a replica, empties it, or
+ * sets its records aside.
  *
  * The usual case. A follower has records that a former leader wrote and never committed. The new
  * leader answers that their epoch ended earlier, and the follower truncates there (KIP-279). That
- * loses nothing: a record is committed when it is on the disks of the whole ISR, and a clean
- * election chooses a replica that has all such records. So the leader never denies one.
+ * loses nothing. A record is committed when it is on the disks of the whole ISR. A clean election
+ * chooses a member of the ISR or an eligible leader replica (ELR, KIP-966). Such a replica left the
+ * ISR when that was too small to commit anything more, so it has all committed records as well. So
+ * the leader never denies one.
  *
- * When can a replica drop a committed record? Only in these cases:
+ * When can a replica drop a committed record here? Only in these four cases:
  *
- * 1. Another copy is known. The store has the record (TIER_TAIL, and what STORE_* and a tiered
- *    follower that starts over drop below the store's end). Or the leader has it, or what replaced
- *    it, and this follower copies the log again (LEADER_PURGED, TIER_OFF). A member of the ISR
- *    never does the latter, because it could be elected in the middle.
+ * 1. Another copy is known. Either the store has the record: TIER_TAIL, and what STORE_* and a
+ *    tiered follower that starts over drop below the store's end. Or the leader has the record, or
+ *    what replaced it in a compaction, and this follower copies the log again: LEADER_PURGED,
+ *    TIER_OFF, and OUT_OF_RANGE for a follower that lacks the beginning of the log. A member of the
+ *    ISR or ELR must not copy again, because it could be elected in the middle. The table refuses
+ *    the first two reasons in the ISR. It does not ask about the ELR, because the evidence does not
+ *    reach an eligible replica that has its records. LEADER_PURGED needs a log that lacks committed
+ *    records (but see 4). The leader causes the other two only outside the ISR, and while that has
+ *    min.insync.replicas members; the ELR is empty then.
  * 2. It is deleted already: it is below the leader's log start (OUT_OF_RANGE).
- * 3. The leader lacks it, after an unclean election or the loss of disks (DIVERGED, OUT_OF_RANGE,
- *    STORE_*). The follower gives way, or the partition would have no service. It sets aside what
- *    is below its own high watermark, unless the topic allows unclean elections. That watermark is
- *    lower after a crash, so the last seconds may be dropped without a copy.
- * 4. The partition is a copy, and its source has another history: after a failover (MIRROR_END),
- *    after a loss there (SOURCE_LOST), or where it deleted records before they were copied
- *    (LOST_RANGE, OTHER_BATCH). Or a compacted copy has to be made again (SOURCE_PURGED,
- *    COMPACTED). All that goes is set aside, committed or not. What the cluster has written itself
- *    since its promotion never goes for these reasons.
+ * 3. The leader lacks it (DIVERGED, OUT_OF_RANGE, STORE_*). That takes an unclean election, a crash
+ *    of all copies with write.caching, or disks that lost what they had synced. The follower gives
+ *    way, also in the ISR or ELR, or the partition would have no service. If compaction has passed
+ *    the place of the cut, the whole log goes, because it may lack the values that are valid again.
+ * 4. The partition is a mirror's copy, and its source has another history: after a failover
+ *    (MIRROR_END), after a loss there (SOURCE_LOST), or where it deleted records before they were
+ *    copied (LOST_RANGE, OTHER_BATCH). Or a compacted copy has to be made again (SOURCE_PURGED,
+ *    COMPACTED). Only the leader makes the SOURCE_* cuts. Its followers, also eligible ones, then
+ *    cut as in 1 to 3. What the cluster has written since a promotion never goes for these reasons
+ *    while it is promoted. It goes with MIRROR_END once the topic follows the other site again.
+ *
+ * What is kept of such a record? To set aside is to move records into a folder beside the log,
+ * where only an operator finds them. No replica reads them again.
+ *
+ * - A row with ALL_ASIDE (the reasons of case 4) sets aside all from the cut's offset on.
+ * - A row with COMMITTED_ASIDE does that only if the offset is below this replica's own high
+ *   watermark, and the topic does not allow unclean elections. A follower's watermark lags behind
+ *   the leader's, and is some seconds old after a crash. So the newest committed records may be
+ *   dropped without a copy.
+ * - The other rows keep nothing. Nor does an emptied log keep what is below the cut's offset, which
+ *   is deleted or in the store.
+ * - A partition has two such folders at most. A third replaces the smaller one.
  *
  * Each cut rests on evidence: an answer of the leader of the present epoch, or of the source; the
  * store's head; or the metadata. Time and suspicion are none. Where the evidence is not at hand, a
@@ -36,15 +55,27 @@
  *   store     whether the log may end below the store's end afterwards; objects never change
  *   own       whether it may remove what a promoted partition has written since its promotion
  *
- * If the row refuses, the log stays as it is. A follower asks again, and leaves the ISR if it
- * cannot go on. A mirror stops at the source's next answer.
+ * If the row refuses, nothing is cut. A follower asks again, and leaves the ISR if it cannot go on.
+ * A mirror stops at the source's next answer. Nothing is truncated either if the records cannot be
+ * set aside.
  *
  * A crash in the middle. The steps are: set aside and sync; note the truncation; remove segments
  * from the last one on; sync. So what is left is always a beginning of the old log, and a record
  * that has to be kept is in the log, in the folder beside it, or in both. A beginning is a log that
  * this replica once had, and the same evidence finishes the cut after the restart. That does not
- * hold for a compacted log, whose beginning may lack values. Its callers first note that it is an
- * unfinished copy (partition_purges.h).
+ * hold for a compacted log, whose beginning may lack values. A mirror first notes that its log is
+ * an unfinished copy (partition_purges.h). In case 3 nothing notes that, so a follower that crashes
+ * there may lack the older values of keys whose newer records were lost.
+ *
+ * A committed record can also leave a replica without a cut, in four ways:
+ *
+ * - Retention and compaction remove it, as far as partition_holds.c allows, or DeleteRecords does.
+ * - The metadata takes the replica away: its topic is deleted, or it has moved to another broker.
+ * - A start finds a torn or damaged end above the recovery point, and cuts the files there before
+ *   the log is open (../log/recovery/). More than a torn write is set aside.
+ * - A log is damaged beyond repair, and is closed (../replicas/recovering.c). Its whole folder is
+ *   set aside, but only outside the ISR and ELR, and while another replica leads. If it is elected
+ *   itself, it goes on with what is before the damage, and sets the rest aside.
  */
 #include "replication/partition/cut.h"
 
