@@ -59,12 +59,12 @@ int upload_run(struct job *job) MUST_CHECK;
 
 /* read_back.c */
 #define READ_BACK_OBJECTS 8
-struct read_back_check_objects {
+struct read_back_check {
     struct tier_entry objects[READ_BACK_OBJECTS];
     int count;         /* becomes the number of those before the first bad one */
     int64_t from, end; /* the chunks with these offsets are read, besides all footers */
 };
-int read_back_check_objects(struct job *job, struct read_back_check_objects *check) MUST_CHECK;
+int read_back_check_objects(struct job *job, struct read_back_check *check) MUST_CHECK;
 /* Notes that the footers of this range, which the head names, were read. */
 void read_back_seen(struct job *job, int64_t from, int64_t end);
 bool read_back_is_due(struct tier_work *work, struct partition *p,

@@ -29,7 +29,7 @@ static int judge(struct job *job, const struct store_call *call, uint32_t crc)
     return -EBADMSG;
 }
 
-static int chunks_check(struct job *job, const struct read_back_check_objects *check,
+static int chunks_check(struct job *job, const struct read_back_check *check,
                         const struct tier_entry *object, struct slice footer)
 {
     int err = footer_is_valid(object, footer) ? 0 : -EBADMSG;
@@ -57,7 +57,7 @@ static int chunks_check(struct job *job, const struct read_back_check_objects *c
     return err;
 }
 
-int read_back_check_objects(struct job *job, struct read_back_check_objects *check)
+int read_back_check_objects(struct job *job, struct read_back_check *check)
 {
     struct store_call footers[READ_BACK_OBJECTS] = {0};
     int err = 0, count = check->count;
@@ -169,7 +169,7 @@ static bool note_lost(struct job *job, const struct tier_entry *lost)
 /* After an error, *bad is what could not be read. */
 static int step_run(struct job *job, struct step step, struct tier_entry *bad)
 {
-    struct read_back_check_objects check = {.from = step.from, .end = step.whole ? step.end : 0};
+    struct read_back_check check = {.from = step.from, .end = step.whole ? step.end : 0};
     int64_t offset = step.from;
     int unlisted = 0;
     while (offset < step.end && check.count < READ_BACK_OBJECTS &&

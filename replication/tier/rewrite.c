@@ -145,8 +145,7 @@ static int object_put(struct group *g, struct tier_entry *entry)
     tier_entry_key(&job->place, entry, call.key);
     int err = job_call(job->hands, STORE_PUT, &call, job->outcome);
     if (err == 0) /* it becomes the only copy */
-        err = read_back_check_objects(job,
-                                      &(struct read_back_check_objects){{*entry}, 1, 0, INT64_MAX});
+        err = read_back_check_objects(job, &(struct read_back_check){{*entry}, 1, 0, INT64_MAX});
     g->stats.bytes_written = entry->bytes;
     store_call_deinit(&call);
     buffer_deinit(&footer);

@@ -111,7 +111,7 @@ static int upload_make(struct job *job, struct upload *u, struct plan plan)
 static int upload_send(struct job *job, struct upload *u)
 {
     struct buffer entries = {0};
-    struct read_back_check_objects sent = {0};
+    struct read_back_check sent = {0};
     job->hands->call(job->hands->arg, STORE_PUT, u->calls, u->count);
     for (int i = 0; i < u->count && u->calls[i].err == 0; i++)
         sent.objects[sent.count++] = u->objects[i].entry;

@@ -17,9 +17,9 @@ static int put_as(struct job *job, const struct object *o, const struct tier_ent
     *job->outcome = (struct tier_outcome){0};
     int err = job_call(job->hands, STORE_PUT, &call, job->outcome);
     store_call_deinit(&call);
-    return err != 0 ? err
-                    : read_back_check_objects(
-                          job, &(struct read_back_check_objects){{*entry}, 1, 0, INT64_MAX});
+    return err != 0
+               ? err
+               : read_back_check_objects(job, &(struct read_back_check){{*entry}, 1, 0, INT64_MAX});
 }
 
 /* Appends the entries to `out`, with `others` in the place of `lost`. */
