@@ -6,8 +6,9 @@
  * leader answers that their epoch ended earlier, and the follower truncates there (KIP-279). That
  * loses nothing. A record is committed when it is on the disks of the whole ISR. A clean election
  * chooses a member of the ISR or an eligible leader replica (ELR, KIP-966). Such a replica left the
- * ISR when that was too small to commit anything more, so it has all committed records as well. So
- * the leader never denies one.
+ * ISR when that was too small to commit anything more, so it has all committed records as well. If
+ * all of them have crashed, the election compares their logs (coord/image/best_log.h). So the
+ * leader never denies a committed record.
  *
  * When can a replica drop a committed record here? Only in these four cases:
  *
@@ -45,9 +46,11 @@
  * - A partition has two such folders at most. A third replaces the smaller one.
  *
  * Each cut rests on evidence: an answer of the leader of the present epoch, or of the source; the
- * store's head; or the metadata. Time and suspicion are none. Where the evidence is not at hand, a
- * replica keeps its records and asks (partition_compare.h). The caller finds the evidence and the
- * offset. This file then holds the cut against the row of its reason in cuts.def:
+ * store's head; or the metadata. Suspicion is none, and time only for SOURCE_PURGED: no source
+ * tells what it has purged, so a copy that is more than delete.retention.ms behind takes compacted
+ * records as the sign. Where the evidence is not at hand, a replica keeps its records and asks
+ * (partition_compare.h). The caller finds the evidence and the offset. This file then holds the cut
+ * against the row of its reason in cuts.def:
  *
  *   who       the role that may make it
  *   records   what becomes of them, see enum cut_records
