@@ -31,7 +31,7 @@
 #define SNAPSHOT_TRAILER 8
 #define PIECE_BYTES      (64 << 20)
 #define PIECE_HEADER     8
-/* libraft writes a snapshot with one system call, which cannot write more. */
+/* A shared libraft writes a snapshot with one system call, which cannot write more. */
 #define SNAPSHOT_FILE_MAX ((size_t)INT_MAX - 4096 - 64)
 /* LZ4 compresses at most by this factor. */
 #define LZ4_RATIO_MAX 255

@@ -273,7 +273,7 @@ static int put_finish(const struct put_wrap *wrap)
     return 0;
 }
 
-/* libraft would abort on any error, even if only a descriptor was missing for a moment. */
+/* libraft cannot go on after an error here, even if only a descriptor was missing for a moment. */
 static void put_done(struct raft_io_snapshot_put *req, int status)
 {
     struct put_wrap *wrap = req->data;
