@@ -1,4 +1,33 @@
-/* The states of a transactional id. */
+/*
+ * The states of a transactional id, which txn.h draws.
+ *
+ * A transaction writes to partitions on several brokers, and must be visible in all of them or in
+ * none. That needs one place where its outcome is decided: the step to PREPARE_COMMIT or
+ * PREPARE_ABORT, in the metadata log. The markers in the partitions only publish that decision.
+ * Kafka keeps it in a topic, and the transaction's offsets in another one. Here both are rows of
+ * one state machine, so the offsets take effect in the same command, and need no marker.
+ *
+ * The usual path. A partition joins the transaction before its first batch is appended, so the
+ * state names every partition that needs a marker. The producer ends the transaction, which fixes
+ * the outcome. The coordinator sends the markers until each is below its partition's high
+ * watermark, and then completes the transaction. Only then may the next one begin, because a marker
+ * ends whatever its producer has open in a partition.
+ *
+ * What can go wrong:
+ *
+ * - The coordinator dies between the decision and the last marker. The next one finds PREPARE_x in
+ *   the metadata, and sends all markers again. A marker of the former coordinator may still arrive,
+ *   and could end the next transaction. So markers carry an epoch, too (marker_epochs.h).
+ * - The producer dies. Its transaction would block read_committed consumers for ever. So it is
+ *   aborted after its timeout, or when a new producer takes the id.
+ * - That producer was only slow. Such an abort raises the epoch, so the metadata refuses its
+ *   requests, and each partition that has the marker refuses its batches.
+ * - An answer is lost, and the producer asks again with an epoch that its own request has raised.
+ *   It must not be fenced by itself. So the last epoch and the previous producer id are kept.
+ *
+ * Nodes of different versions apply the same commands. So a changed rule depends on the cluster's
+ * level or on a field of the command, and the old rule stays beside it.
+ */
 #include "coord/metadata/txn.h"
 
 #include <stdlib.h>

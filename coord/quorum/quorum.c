@@ -1,5 +1,36 @@
-/* The thread of the quorum: its start and end, the turns of its loop, and functions for other
- * threads. */
+/*
+ * The thread of the quorum: its start and end, the turns of its loop, and functions for other
+ * threads.
+ *
+ * The quorum keeps the cluster's metadata in one Raft log. The log holds commands, not their
+ * results. Every node applies them in the same order and by the same rules, so a command is judged
+ * against the state in which it takes effect. A controller or coordinator that was replaced without
+ * knowing it can therefore only propose; it cannot overwrite a newer decision.
+ *
+ * The usual path. A command is queued, joins a batch, and goes to the leader. libraft commits the
+ * entry when a majority of the voters has synced it. The submitter is answered when its own node
+ * has applied it, and so sees its change in the next image that it reads. One thread runs libraft,
+ * the state machine and the database's writer, so they share no lock. Other threads post to its
+ * inbox, and read images, which never change.
+ *
+ * What can go wrong:
+ *
+ * - The leader or the connection is lost, and the outcome is unknown. The batch is sent again with
+ *   the same sequence number, which the state machine applies only once (quorum_submit.c).
+ * - A node cannot write or apply an entry, and the cause does not pass. It stops. If it went on, it
+ *   would confirm what it does not have, or decide from another state than the others
+ *   (quorum_log.h, quorum_fsm.c).
+ * - A voter loses its disk or a part of its log. Raft is safe only if voters remember their votes
+ *   and entries. So the log is checked before libraft opens it, and such a node joins again as a
+ *   new member, under another Raft id (quorum_check.c, quorum_join.c).
+ * - The leader's process is paused, and the others elect another. Raft keeps it from committing,
+ *   but a broker's lease is renewed without an entry. So that needs quorum_leads_surely()
+ *   (pulse.h).
+ * - The database is damaged. It is only a view, which each start builds from the snapshot and the
+ *   log.
+ *
+ * libraft's own faults, and what is done about them, are listed in libraft.md.
+ */
 #include "coord/quorum/quorum.h"
 
 #include <errno.h>
@@ -245,7 +276,7 @@ void quorum_turn(struct quorum *q)
     submit_turn(q);
     if (q->raft_running)
         raft_side_tell(q);
-    /* libraft forgets a transfer when this node steps down meanwhile, and does not report it. */
+    /* After this node has stepped down, libraft reports a transfer only when it knows a leader. */
     if (q->transferring &&
         (raft_state(&q->raft) != RAFT_LEADER || clock_monotonic_ms() >= q->transfer_deadline_ms))
         q->close_wanted = true;

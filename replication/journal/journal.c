@@ -1,4 +1,34 @@
-/* Writes blocks to the journal's file, and frees their room when the segments are synced. */
+/*
+ * The journal of a log folder makes the small flushes of many partitions durable with one sync.
+ *
+ * Without it, a thousand busy partitions need a thousand syncs of different files, and each record
+ * waits for its turn. One log for all partitions would avoid that, too, but segments would no
+ * longer be Kafka's files, and a read would no longer be one range of a file. So the batches are
+ * written twice: to their segments, which are synced later, and to the journal, which is synced
+ * now. That pays only for small flushes (costs.h). A running node never reads the journal.
+ *
+ * The usual path. journal_add() copies the batches of a flush, with their segment and position,
+ * into a block. journal_commit() writes the blocks and syncs once; those flushes count from then
+ * on. The file is a ring. To free room, a drain syncs the segments of all blocks so far, and only
+ * then does the header say that these blocks are void. So at any moment a flushed batch is in a
+ * synced segment, or in a block that counts.
+ *
+ * What can go wrong:
+ *
+ * - The power fails. The next start writes each entry to its place in its segment, before any log
+ *   is opened (replay.c). That can be repeated, because an entry is only bytes and their place. A
+ *   block never shares a page with an earlier one, so a torn write can harm only the newest commit,
+ *   which nobody has counted.
+ * - A log is truncated or compacted, and other bytes get the place of an entry. A replay would undo
+ *   that. So an entry counts only while a mark is in the log's folder, and the log first syncs its
+ *   segments and removes the mark (../log/log_journal.h).
+ * - The journal is full, or its write or sync fails. Those flushes sync their own segments instead.
+ *   A failed journal takes nothing more.
+ * - A drain cannot sync a segment. The journal may then have the only good copy on this disk. So
+ *   all entries stay for the next start, and that log fails.
+ * - The file is lost, or older software opens the folder. Either would miss flushed records without
+ *   noticing. So meta.properties names the journal for as long as it may have entries.
+ */
 #include "replication/journal/journal.h"
 
 #include <errno.h>

@@ -1,14 +1,37 @@
 /*
- * The in-sync replicas: the high watermark, and proposals to shrink or expand the ISR.
+ * The high watermark, and the leader's proposals to shrink or expand the in-sync replicas (ISR).
+ *
+ * Producers are acknowledged, and consumers may read, up to the high watermark. So this file has to
+ * keep one statement true: every replica that a clean election may choose has all records below the
+ * watermark on its disk.
+ *
+ * The usual path. A follower fetches from the end of what it has synced, so its fetch offset is its
+ * confirmation. The watermark is the lowest such offset in the ISR. The leader's own flushed end is
+ * one of them, because it sends records before it has synced them. What was only sent proves
+ * nothing.
+ *
+ * A follower that lags has to leave the ISR, or all writes would wait for it. But the leader cannot
+ * decide that alone: it may have been replaced without knowing it, and elections go by the ISR in
+ * the metadata. So it proposes, and the controller refuses a proposal of an old epoch.
  *
  * A proposal has no effect until the controller has committed it. Until then, the leader does not
  * know which of the two ISRs is valid. So the high watermark waits for the members of both (the
  * maximal ISR, KIP-497), and every member of the valid one has all records below it.
  *
  * The leader sends the same proposal again, and no other, until it is settled. It is settled when
- * the controller refuses it, or when a newer partition epoch arrives. A refusal counts only if it
- * answers the last copy that was sent, because a later copy may be accepted. The controller decides
- * copies in the order in which they were sent.
+ * the controller refuses a replica in it, or when a newer partition epoch arrives. A timeout
+ * settles nothing. A refusal counts only if it answers the last copy that was sent, because a later
+ * copy may be accepted. The controller decides copies in the order in which they were sent.
+ *
+ * Three more ways in which the statement could become false:
+ *
+ * - The ISR shrinks to the leader, which commits alone and then loses its disk. So the watermark
+ *   stands still below min.insync.replicas, also for acks=1. A replica that leaves such an ISR
+ *   misses no committed record, and stays eligible (KIP-966).
+ * - A follower joins at the watermark of a new leader, which may be lower than what the former
+ *   leader has acknowledged. So it must also have reached the start of the leader's epoch.
+ * - A follower restarts with an empty disk while the proposal to add it is on its way. So a
+ *   proposal names the broker epoch under which the follower has fetched (KIP-903).
  */
 #include "proto/base/backoff.h"
 #include "proto/base/logging.h"

@@ -1,4 +1,31 @@
-/* What a follower does with its leader's answers: it appends, truncates, or starts over. */
+/*
+ * What a follower does with its leader's answers: it appends, truncates, or starts over.
+ *
+ * The usual path. The follower fetches from the end of its log, and names its last leader epoch. It
+ * appends the answer's batches unchanged, and takes the leader's high watermark as far as its own
+ * log reaches. The leader takes a fetch offset as proof that everything below it is on this disk.
+ * So the follower tells a new position only after its flush. The leader need not wait for that to
+ * send more (sender.h), but such an answer counts only if it begins where this log ends.
+ *
+ * A new leader may lack the last records of the former one. The follower does not cut back to its
+ * own high watermark then. That one lags, so acknowledged records would go, and this replica might
+ * be elected before it has them again (KIP-101). It keeps everything and fetches. An epoch has one
+ * leader, so an epoch and an offset name one batch, and the leader sees from the fetch whether the
+ * logs differ. It answers where that epoch ends in its own log, and the follower truncates there.
+ * That may take several rounds, one for each epoch (KIP-279). A mirror needs more than epochs
+ * (partition_compare.h). cut.c makes each cut, and says what it can cost.
+ *
+ * What the follower does not believe:
+ *
+ * - An answer to a fetch of another leader epoch. Its sender may have been replaced.
+ * - The high watermark of an answer that says that the logs differ. It would count records as
+ *   committed that are about to be cut.
+ * - A gap in the offsets of a log that was never compacted, unless something confirms it. No
+ *   checksum covers a batch's offset, and damage there would move records (log_refuse_gap()).
+ *
+ * "Out of range" is never fatal. A follower that gave up would leave the partition with one copy
+ * less until an operator came. So it goes on from what the leader has.
+ */
 #include "replication/partition/partition.h"
 
 #include "proto/base/mutant.h"

@@ -1,5 +1,37 @@
-/* Takes the source's answers: see partition_mirror.h. What a new leader does is in
- * partition_mirror_lead.c. */
+/*
+ * The leader of a mirrored partition takes the answers of the source. partition_mirror.h lists the
+ * rules, and partition_mirror_lead.c has what a new leader does.
+ *
+ * A mirror fetches as a consumer, but appends as a follower: each batch keeps its offset, leader
+ * epoch and producer. A copy that produced the records again would give them other offsets.
+ * Committed offsets would then need a translation, and transactions and duplicates could not be
+ * recognized after a switch. The price is that nobody else may write to the log until it is
+ * promoted.
+ *
+ * The usual path. The leader asks from the end of its log, checks the batches, and appends them.
+ * Its own followers, flushes and high watermark work as for a Produce. The log's end is the only
+ * position, so no checkpoint can disagree with the log after a crash or a change of leader. An
+ * answer counts only if the log still ends where it did when it asked.
+ *
+ * The source does not wait for the mirror, and may be any Kafka cluster. So:
+ *
+ * - It may have lost records that were copied. It then answers with the end of an epoch, as to any
+ *   follower. This leader does not cut at once, because its followers and consumers look for a cut
+ *   only when a leader epoch begins. It asks for a new epoch, and cuts then.
+ * - It may have deleted records that were not copied yet. The metadata notes that range first, so
+ *   that the loss is told and every replica knows it. Empty batches then fill it. Open transactions
+ *   are aborted, because their markers may be in the range, and they would block consumers for
+ *   ever.
+ * - It may have purged tombstones that were not copied, and deleted keys would live on here. The
+ *   source does not tell that. So a compacted copy that is more than delete.retention.ms behind
+ *   begins anew when it meets compacted records.
+ * - Its leader epochs may be above ours. A batch waits until ours is higher, because the log's
+ *   epochs must still ascend after a promotion.
+ *
+ * This file is pure. For what needs the metadata, the source or a wait for the disk, it returns a
+ * struct mirror_need. Where the histories cannot be joined, or the store has what would be cut, the
+ * copy stops and keeps its records.
+ */
 #include "replication/partition/partition_mirror.h"
 
 #include "proto/base/logging.h"

@@ -1,4 +1,34 @@
-/* See state_partition.h. */
+/*
+ * Folds the log of a state partition into the stored states of queues.
+ *
+ * The promise is that a record whose acknowledgement was answered is not delivered again, and that
+ * no record counts as finished which nobody has finished. A queue's state changes with each record,
+ * which is too often for the quorum. So it goes into an internal topic, and is as durable as any
+ * record with acks=all. Handing a record out is not stored, so that a fetch waits for no disk.
+ * After a crash, the records that members held are delivered again.
+ *
+ * The usual path. A queue's leader appends a claim, and gets the stored state with a ticket, which
+ * is the claim's place in the log. It then sends numbered updates with that ticket. They say what
+ * the state of a range is, not how it changes. Each is answered when it is committed.
+ *
+ * Claims and updates are appended first and judged afterwards, by record_see() alone. So the log
+ * decides what counts, and the next leader of the state partition reads the same states from it.
+ *
+ * What can go wrong:
+ *
+ * - A queue's former leader still sends updates. The newer claim has replaced its ticket, so they
+ *   are in the log but have no effect.
+ * - An answer is lost, and updates come twice or late. Those whose number is not higher are
+ *   ignored.
+ * - The state partition has lost updates, after an unclean election. The next one does not follow
+ *   the stored number, and is refused. The queue's leader drops its state, because a state with a
+ *   hole would be one that never existed.
+ * - The log grows without end. Compaction would not help, since an update does not replace the
+ *   earlier ones. So states get snapshots in turn, and the log is deleted below the oldest one that
+ *   is still needed, once the newer ones are committed.
+ *
+ * state_claim.h has the other side, and the case of a state that is ahead of its queue's log.
+ */
 #include "replication/queues/state_partition.h"
 
 #include <errno.h>

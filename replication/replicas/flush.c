@@ -1,7 +1,35 @@
 /*
- * Group commit. A partition has one flush at a time, and what is appended meanwhile waits for the
- * next one. Each log folder has threads that flush several partitions in parallel. Small flushes go
- * to the folder's journal instead, which takes all that wait at once (writer.h).
+ * Takes appended records to the disk. An acknowledgement with acks=all waits for this on every
+ * in-sync replica.
+ *
+ * The usual path. An append only writes to the page cache, or to memory, and calls flush_queue().
+ * Another thread then notes where the log ends, syncs without the replica's lock, and reports that
+ * end as flushed. On a leader, that lets the high watermark advance. On a follower, it lets the
+ * next fetch go out, whose offset tells the leader what is on this disk.
+ *
+ *   append -> flush_queue -> flush_begin -> sync of the segments, or of the journal -> flush_end
+ *
+ * A partition has one flush at a time, and all that is appended meanwhile goes into the next one.
+ * So no timer has to gather appends: a lone append is synced at once, and a slow disk gets larger
+ * flushes by itself. The lock is free during the sync, because a network thread that waited for it
+ * would hold up all of its connections. Each log folder has its own threads, so a slow disk does
+ * not take them from the others. Small flushes go to the folder's journal, which serves many
+ * partitions with one sync (writer.h).
+ *
+ * What can go wrong:
+ *
+ * - The sync fails. The kernel may have dropped the unwritten pages, and reports that only once. A
+ *   second sync would succeed and prove nothing. So the log has failed, and the replica goes
+ *   offline.
+ * - There is no file descriptor, or no room for the batches that wait in memory. Nothing is lost
+ *   yet, so the replica stays online, and a later tick tries again.
+ * - The log is truncated during the sync. The same offsets may have other records by now, so that
+ *   flush does not count (log_flush_end()).
+ * - The process dies. Records above the flushed end may or may not survive. This replica has not
+ *   confirmed them, so the next start may keep the whole batches and cut the rest.
+ *
+ * With write.caching, records count before they are flushed, and flush.messages and flush.ms say
+ * when a flush is due.
  */
 #include <string.h>
 #include <time.h>

@@ -1,9 +1,29 @@
 /*
- * No replica believes the head. It reads the footer of each object whose records are on its disk:
- * when the object is new, at its own start, and every sweep_ms. Just before local.retention.*
- * deletes a segment, it reads those records, too. partition_hold() waits for that.
+ * Decides when a disk may give up records, because the store has them.
  *
- * What is missing or damaged twice in a row is uploaded again.
+ * After that, the store has the only copy. A successful upload and a committed head do not prove
+ * that it still does: a lifecycle rule or an operator may have removed the object, the store may
+ * have damaged it, or this broker's settings may name another bucket. So no replica believes the
+ * head. Each one reads back by itself, which also shows that it could serve those records as the
+ * leader.
+ *
+ * The usual path. A replica reads the footer of each object whose records are on its disk: when the
+ * object is new, at its own start, and every sweep_ms. That is cheap, and finds a missing object
+ * while the disks can still replace it. Just before local.retention.* deletes a segment, the
+ * replica reads those records, too, and compares their checksums. partition_hold() waits for that.
+ * The proof is only in memory, and is not kept for later, because an old one says little about the
+ * store now.
+ *
+ * What can go wrong:
+ *
+ * - The store cannot be reached. Nothing is proved, so nothing is deleted, and the disk fills. That
+ *   is the lesser harm, and the hold tells the operator why.
+ * - An object is missing or damaged once. This replica's head may be old, or the network at fault.
+ *   So it is read again.
+ * - It is so twice in a row. The disk keeps those records and all later ones, and the object is
+ *   uploaded again (upload_again.c).
+ *
+ * Deleting in the store is the other direction, and sweep.c decides it.
  */
 #include <errno.h>
 #include <stdio.h>

@@ -1,5 +1,25 @@
-/* Lists a partition's keys, and deletes those that no head can ever name again. A key says by
- * itself under which generation, leader epoch and version it was written, so no clock decides. */
+/*
+ * Deletes a partition's objects in the store. They may be the only copy of their records, so a key
+ * goes only if no head can ever name it again.
+ *
+ * The usual path. Retention or compaction first commits a head without the object. The object stays
+ * for remote.storage.delete.delay.ms, because readers may still have the older head. Then this file
+ * lists the keys and judges each. It keeps no list of what is to be deleted, which a crash or a
+ * change of leader could lose. A sweep that is cut short is simply made again.
+ *
+ * A key that the head does not name may also be an upload whose commit is still on its way. Its age
+ * cannot tell, since a process may be paused for any time. But a key says by itself under which
+ * generation, leader epoch and version it was written, and a commit counts only in its epoch and on
+ * its version. So no clock decides:
+ *
+ * - A key of a later leader epoch or generation stays. This leader may have been replaced.
+ * - A key of this epoch stays while a commit after this head may name it.
+ * - A key of an earlier generation, from before a restore, may have records that the restored
+ *   metadata does not know. It goes only below the start, or if compaction has replaced it.
+ *
+ * A cluster that was replaced by its restored copy deletes nothing once it sees that copy's mark in
+ * the store (marks.h).
+ */
 #include <errno.h>
 
 #include "proto/base/mutant.h"

@@ -1,5 +1,33 @@
-/* The log may end at any offset where all its open transactions are open in the metadata, too. That
- * was true when the metadata was taken, so the last such offset is never before that moment. */
+/*
+ * Makes a restored log fit the restored metadata.
+ *
+ * A backup stops no writes, so it has no single moment: it takes the metadata first, and the logs
+ * afterwards. That order keeps every committed offset within its log, and gives each transaction
+ * that the metadata has decided all of its records. The other order would need records that nobody
+ * has copied. The price is that logs have transactions which the metadata does not know (cut.h).
+ *
+ * A restore could abort those with markers. But one of them may have its commit marker in this log
+ * already, and nothing in another log that was copied earlier. And replicas that are restored one
+ * by one would differ within a leader epoch, which no follower notices. So the log is cut. A cut
+ * leaves a log that the partition once had.
+ *
+ * The log may end at any offset where all its open transactions are open in the metadata, too. That
+ * was true when the metadata was taken, so the last such offset is never before that moment.
+ * cut_see() walks the batches and remembers that offset, until it meets a transaction that is later
+ * than the metadata. What goes was written after the backup began, also the plain records behind
+ * the cut.
+ *
+ * What can go wrong:
+ *
+ * - It is not clear whether a batch is later. Producer ids, epochs and the number in a marker
+ *   decide where they can. Clocks are asked only about the markers of older software, and in doubt
+ *   the marker stays, because a wrong cut loses all later records.
+ * - Compaction has removed older values in favor of records that are cut. Those keys would have no
+ *   value left. So no later transaction ends the walk below the cleaned offset, and
+ *   cut_loses_keys() tells the caller of what remains.
+ * - The state of a queue says that a job is finished, and the job's result is in no log. So that
+ *   state is cut the other way, to what is surely older than the metadata.
+ */
 #include "broker/features/backup/cut.h"
 
 #include "coord/image/image_mirrors.h"
