@@ -10,6 +10,7 @@
 #include "replication/log/log_txn.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_purges.h"
+#include "replication/partition/partition_tier.h"
 
 /* --- Cuts --- */
 
@@ -204,13 +205,13 @@ static enum error_code cut_as_needed(struct partition *p, struct partition_effec
 
 /* --- A new leader --- */
 
-static int64_t newest_ms(const struct log *log)
+static int64_t newest_ms(const struct partition *p)
 {
-    struct log_segments all = log_segments_from(log, 0);
+    struct log_segments all = log_segments_from(p->log, 0);
     for (size_t i = all.count; i > 0; i--)
         if (all.items[i - 1]->max_timestamp >= 0)
             return all.items[i - 1]->max_timestamp;
-    return 0;
+    return partition_tier_newest_ms(p);
 }
 
 /* Call it before the leader's epoch is in the log. */
@@ -237,7 +238,7 @@ enum error_code mirror_before_leading(struct partition *p, struct partition_effe
     p->mirror.cut.kind = NEED_NOTHING;
     p->mirror.own_offset = promoted ? own_offset(p) : -1;
     if (mirrored && p->mirror.current_ms == 0)
-        p->mirror.current_ms = MIN(newest_ms(p->log), p->state.mirror.wall_ms);
+        p->mirror.current_ms = MIN(newest_ms(p), p->state.mirror.wall_ms);
     return ERR_NONE;
 }
 

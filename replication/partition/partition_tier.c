@@ -3,10 +3,17 @@
 
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
+#include "proto/wire.h"
 #include "replication/log/log_doubt.h"
 #include "replication/log/log_parts.h"
 #include "replication/log/log_tail.h"
 #include "replication/partition/partition_internal.h"
+
+/* Of the head (../tier/index.h): what stands before the number of its epochs, the size of an epoch,
+ * and how far an entry's time is from that entry's end. */
+#define HEAD_COUNTS_SIZE 17
+#define HEAD_EPOCH_SIZE  12
+#define ENTRY_TIME_BACK  37
 
 bool partition_tier_has_records(const struct partition *p)
 {
@@ -29,6 +36,16 @@ struct tier_compaction partition_tier_compaction(const struct partition *p)
 {
     struct slice index = p->tier.index;
     return tier_compaction_decode(&index);
+}
+
+int64_t partition_tier_newest_ms(const struct partition *p)
+{
+    struct slice head = p->tier.index;
+    (void)tier_compaction_decode(&head);
+    if (head.size <= HEAD_COUNTS_SIZE ||
+        head.size <= HEAD_COUNTS_SIZE + 1 + (size_t)head.data[HEAD_COUNTS_SIZE] * HEAD_EPOCH_SIZE)
+        return 0;
+    return (int64_t)wire_load(head.data + head.size - ENTRY_TIME_BACK, 8);
 }
 
 bool partition_tier_is_first_copy(const struct partition *p)

@@ -26,6 +26,8 @@ bool partition_is_tiered(const struct partition *p);
 bool partition_tier_is_leaving(const struct partition *p);
 
 struct tier_compaction partition_tier_compaction(const struct partition *p);
+/* The largest timestamp of the store's last object or page; 0 if there is none. */
+int64_t partition_tier_newest_ms(const struct partition *p);
 /* Whether the objects may still be given up (../tier/first_copy.c). No replica relies on them. */
 bool partition_tier_is_first_copy(const struct partition *p);
 /* Whether the head is restored, and may be too old for a compacted partition (../tier/saved.c).

@@ -5,6 +5,7 @@
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_mirror.h"
 #include "replication/partition/partition_purges.h"
+#include "replication/tier/index.h"
 
 static const struct partition_mirroring FOLLOWS = {.writers = WRITERS_SOURCE};
 
@@ -54,6 +55,28 @@ LOG_TEST(a_new_start_is_committed_when_all_that_may_lead_have_it)
     p->tier.end_offset = 20;
     assert_int_equal(partition_mirror_committed(p), 20);
     partition_free(p);
+}
+
+/* Without that time, it would have to suppose that it has missed tombstones. */
+LOG_TEST(a_leader_whose_records_are_all_in_the_store_knows_how_old_they_are)
+{
+    struct partition *p = leader_open(1);
+    struct buffer entries = {0}, epochs = {0}, head = {0};
+    struct partition_mirroring m = {.writers = WRITERS_SOURCE, .wall_ms = 9000};
+    assert_int_equal(partition_mirror_begin(p, 20, &(struct partition_effects){0}), ERR_NONE);
+    for (int i = 0; i < 2; i++) {
+        tier_entry_append(&entries, &(struct tier_entry){10 * i, 10 * i + 10, .newest_ms = 70 + i});
+        tier_epochs_add(&epochs, i, 10 * i);
+    }
+    tier_index_encode(&(struct tier_index){buffer_slice(&entries), buffer_slice(&epochs),
+                                           .compaction.cleaned_offset = 10},
+                      &head);
+    p->tier = (struct partition_tier){.end_offset = 20, .index = buffer_slice(&head)};
+    lead(p, 1, m);
+    assert_int_equal(p->mirror.current_ms, 71);
+    partition_free(p); /* with the head */
+    buffer_deinit(&entries);
+    buffer_deinit(&epochs);
 }
 
 static enum mirror_need_kind source_answers(struct partition *p, struct slice records)
