@@ -107,7 +107,9 @@ static int batches_compare(struct comparing *w, struct cursor *source, struct cu
     while (status == STATUS_DONE && w->difference == NULL && (source->has || here->has)) {
         int64_t there = source->has ? source->h.base_offset : INT64_MAX;
         int64_t ours = here->has ? here->h.base_offset : INT64_MAX;
-        if (there < ours && !is_deleted_here(w, source, here, source->next))
+        /* A log may begin within a batch. */
+        int64_t lacked_to = there < ours ? source->next : there == ours ? here->start : there;
+        if (lacked_to > there && !is_deleted_here(w, source, here, lacked_to))
             differ(w, MAX(there, w->at_source.start), NOT_HERE);
         else if (ours < there && here->next > source->start)
             differ(w, ours, NOT_THERE);

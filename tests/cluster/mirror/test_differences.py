@@ -127,6 +127,16 @@ def test_a_lost_range_can_be_accepted_and_the_next_one_is_new(sites):
         west.run("mirror", "status", "lost")
 
 
+def test_verify_finds_old_records_that_are_missing_within_a_batch(sites):
+    east, west = sites
+    east.create("part")
+    east.send("part", range(10), **{"linger.ms": 5000})
+    west.mirror("create", east, "part")
+    west.run("mirror", "promote", "part", "--yes")
+    west.run("topic", "empty", "part", "--before", 3, "--yes")
+    assert "partition 0, offset 0" in west.run("mirror", "verify", "part", status=1)
+
+
 def test_a_providers_topics_and_excepted_ones_are_left_out(sites):
     east, west = sites
     for topic in "_schemas", "_scratch", "__amazon_msk_canary", "__strimzi_canary":
