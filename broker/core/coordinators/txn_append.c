@@ -4,8 +4,10 @@
 #include <stdlib.h>
 
 #include "broker/core/coordinators/txns.h"
+#include "coord/image/topic_rules.h"
 #include "coord/metadata/command.h"
 #include "proto/base/clock.h"
+#include "proto/base/mutant_world.h"
 #include "proto/base/vec.h"
 #include "replication/replicas/reads/reads.h"
 
@@ -233,11 +235,21 @@ static void settle_with_followers(struct txn_append *first)
     }
 }
 
+/* A transaction may add a mirror's copy, because the replica refuses its records. But a replica
+ * that was sealed until a moment ago may not know yet that it follows, and still takes
+ * transactions. `img` is at least as new as the command that has added the partition. */
+static bool is_copy(const struct image *img, const struct replica *r)
+{
+    return img != NULL && !MUTANT(MUTANT_OPENS_IN_A_COPY) &&
+           topic_kind_of(image_find_topic_by_id(img, r->topic_id)) == TOPIC_MIRRORED;
+}
+
 static void answered(struct request *req, void *arg, enum error_code err, struct slice value)
 {
     thread_assert(&NET);
     struct txn_appends *ts = arg;
     bool adds = req->header.api_version >= VERSION_ADDS;
+    struct image *img = quorum_image(req->parts->quorum);
     int32_t asked = 0;
     for (size_t i = 0; i < ts->firsts.count; i++) {
         struct txn_append *a = ts->firsts.items[i];
@@ -245,11 +257,14 @@ static void answered(struct request *req, void *arg, enum error_code err, struct
             a->err = err;
             if (err == ERR_NONE && !adds)
                 a->err = command_value_error(value, asked);
+            if (a->err == ERR_NONE && is_copy(img, a->r))
+                a->err = ERR_POLICY_VIOLATION;
             asked++;
         }
         a->err = error_of(req, a->err);
         settle_with_followers(a);
     }
+    image_unref(img);
     vec_deinit(&ts->firsts);
     one_over(req, NULL);
 }

@@ -7,6 +7,7 @@
 #include "broker/features/mirror/promotion/losses.h"
 #include "broker/features/mirror/task/progress.h"
 #include "coord/image/image_shares.h"
+#include "proto/base/mutant_world.h"
 
 #define LIST_OFFSETS_VERSION 5
 
@@ -111,7 +112,8 @@ static bool topic_compare(struct mirror_task *task, struct following f,
                          SLICE_ARG(f.topic->name), lost);
         loss.keeping = "To keep them here, add --keep-longer.";
     }
-    return (unknown == 0 && lost == 0) || loss_tell(task, accepted, loss);
+    return (unknown == 0 && lost == 0) || MUTANT(MUTANT_STARTS_UNCOMPARED) ||
+           loss_tell(task, accepted, loss);
 }
 
 bool starts_compare(struct mirror_task *task, const struct following *all, int32_t count,
