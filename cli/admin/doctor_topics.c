@@ -128,8 +128,8 @@ int doctor_topics(struct doctor *d, const struct metadata_response *m)
         well = well && kind > BEHIND;
     }
     if (status == STATUS_DONE && m->topics_count > 0 && well)
-        doctor_tell(d, FINDING_GOOD, "isr", NULL, "all partitions of %d topics are in sync",
-                    m->topics_count);
+        doctor_tell(d, FINDING_GOOD, "isr", NULL, "all partitions of %d topic%s are in sync",
+                    m->topics_count, m->topics_count == 1 ? "" : "s");
     for (int i = 0; i < KINDS; i++)
         doctor_names_tell(d, TEXTS[i].finding, TEXTS[i].check, &names[i], TEXTS[i].what);
     doctor_names_tell(d, FINDING_BAD, "restore", &unfinished,

@@ -149,8 +149,9 @@ static void describe_text(const struct group *g)
         without += p->committed < 0;
     }
     text_show(&head, g->id, false);
-    buffer_printf(&head, ": " SLICE_FMT ", %d members, %lld records behind, ", SLICE_ARG(g->state),
-                  g->members_count, (long long)lag);
+    buffer_printf(&head, ": " SLICE_FMT ", %d member%s, %lld record%s behind, ",
+                  SLICE_ARG(g->state), g->members_count, g->members_count == 1 ? "" : "s",
+                  (long long)lag, lag == 1 ? "" : "s");
     buffer_printf(&head, SLICE_FMT " protocol%s", SLICE_ARG(g->type),
                   g->assignor.size > 0 ? ", assignor " : "");
     text_show(&head, g->assignor, false);
@@ -171,8 +172,9 @@ static void describe_text(const struct group *g)
     else
         puts("It has no partitions and no committed offsets.");
     if (unread > 0)
-        printf("\nNot in the lag: %lld records in %lld partitions without a committed offset.\n",
-               (long long)unread, (long long)without);
+        printf("\nNot in the lag: %lld record%s in %lld partition%s without a committed offset.\n",
+               (long long)unread, unread == 1 ? "" : "s", (long long)without,
+               without == 1 ? "" : "s");
     idle_members_print(g);
 }
 

@@ -158,8 +158,8 @@ static int reset(struct cluster *c, const struct args *a, struct group *old,
     bool dry = arg(a, "dry-run") != NULL;
     if (old->members_count > 0) /* people look at the plan before they stop the members */
         return say(dry ? STATUS_DONE : STATUS_REFUSED,
-                   "nothing was changed: the group has %d members. Stop them first",
-                   old->members_count);
+                   "nothing was changed: the group has %d %s first", old->members_count,
+                   old->members_count == 1 ? "member. Stop it" : "members. Stop them");
     if (dry)
         return STATUS_DONE;
     if (arg(a, "yes") == NULL && !say_confirmed("Move the offsets?"))

@@ -109,7 +109,8 @@ static void overview_print(const struct overview *o, const struct metadata_respo
         table_add_number(&t, it->leaders);
     }
     table_print(&t);
-    printf("\n%d topics with %lld partitions: ", m->topics_count, (long long)o->partitions);
+    printf("\n%d topic%s with %lld partition%s: ", m->topics_count, m->topics_count == 1 ? "" : "s",
+           (long long)o->partitions, o->partitions == 1 ? "" : "s");
     if (current)
         printf("%lld offline, %lld behind\n", (long long)o->offline, (long long)o->behind);
     else

@@ -20,6 +20,14 @@ static const struct {
     [NOTE_NOT_REVOKED] = {"late", "was removed", "it did not give up partitions within"},
 };
 
+/* A new member sends JoinGroup twice, first to get its id. Java's client gives that as the reason
+ * of the second request. It reads like a fault, and does not say why the member joined. */
+static bool is_handshake(struct slice said)
+{
+    struct slice words = SLICE("need to re-join with the given member-id");
+    return slice_equal(slice_of(said.data, MIN(said.size, words.size)), words);
+}
+
 static void member_fill(struct arena *arena, const struct group_note *n, struct events_row *row)
 {
     size_t slash = n->host.size > 0 && n->host.data[0] == '/';
@@ -30,7 +38,7 @@ static void member_fill(struct arena *arena, const struct group_note *n, struct 
                                 SLICE_ARG(n->client), SLICE_ARG(host), WORDS[n->kind].details);
     if (WORDS[n->kind].reason != NULL)
         row->reason = arena_printf(arena, "%s %d ms", WORDS[n->kind].reason, n->number);
-    else if (n->said.size > 0)
+    else if (n->said.size > 0 && !is_handshake(n->said))
         row->reason = arena_printf(arena, "\"%.*s\"", (int)MIN(n->said.size, SAID_MAX),
                                    (const char *)n->said.data);
 }

@@ -22,7 +22,15 @@ static const struct log_rule RULES[] = {
     {"this node is the active controller", "controller", "broker",
      .details = "it became the active controller in term {term}"},
     {"changing the quorum's configuration", "controller", "broker", "{node}",
-     .details = "its place in the quorum changes ({change}: {reason})"},
+     "it is added to the quorum, without a vote", .if_change = "add"},
+    {"changing the quorum's configuration", "controller", "broker", "{node}",
+     "it begins to copy the metadata", .if_reason = "it asked", .if_change = "standby"},
+    {"changing the quorum's configuration", "controller", "broker", "{node}",
+     "it loses its vote in the quorum ({reason})", .if_change = "standby"},
+    {"changing the quorum's configuration", "controller", "broker", "{node}",
+     "it gets a vote in the quorum ({reason})", .if_change = "voter"},
+    {"changing the quorum's configuration", "controller", "broker", "{node}",
+     "it is removed from the quorum ({reason})", .if_change = "remove"},
     {"a new broker has few replicas, moving some to it", "balance", "broker", "{node_id}",
      "replicas are moved to it", .reason = "it has few"},
     {"disks became uneven, moving partitions", "balance", "broker", "{emptiest}",
@@ -72,6 +80,11 @@ static struct slice fact(const struct json *line, struct slice key)
     return SLICE("");
 }
 
+static bool fact_fits(const struct json *line, struct slice key, const char *wanted)
+{
+    return wanted == NULL || slice_equals_text(fact(line, key), wanted);
+}
+
 static struct slice fill(struct arena *arena, const struct json *line, const char *text)
 {
     struct buffer b = {0};
@@ -97,8 +110,8 @@ static bool rule_apply(struct events *e, const struct log_rule *rule, const char
     size_t size = log_format_line(LOG_FORMAT_JSON, &head, text, sizeof(text), fmt, facts);
     arena_init(&arena, 0);
     const struct json *line = json_read(&arena, slice_of(text, size - 1));
-    bool fits =
-        rule->if_reason == NULL || slice_equals_text(fact(line, SLICE("reason")), rule->if_reason);
+    bool fits = fact_fits(line, SLICE("reason"), rule->if_reason) &&
+                fact_fits(line, SLICE("change"), rule->if_change);
     struct events_row row = {.kind = slice_from_text(rule->kind),
                              .resource = slice_from_text(rule->resource),
                              .subject = rule->subject != NULL

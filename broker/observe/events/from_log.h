@@ -14,6 +14,7 @@ struct log_rule {
     const char *subject; /* NULL: this node */
     const char *details, *reason;
     const char *if_reason; /* the rule fits only lines with this `reason`; NULL: any */
+    const char *if_change; /* the same for `change` */
 };
 
 /* A listener of proto/base/logging.h. `events` is a struct events. */

@@ -251,6 +251,7 @@ def test_a_failover_is_explained_while_the_old_controller_is_dead_and_after(shar
 
 def test_a_drain_tells_what_stops_it(shared):
     shared.run("add")
+    says(shared, "broker 4", "added to the quorum, without a vote", "begins to copy the metadata")
     call(shared, 1, "CreateTopics", 6, topics=[
         {"name": "stuck", "num_partitions": -1, "replication_factor": -1,
          "assignments": [{"partition_index": 0, "broker_ids": [4]}]}])
