@@ -91,6 +91,10 @@ class Packages(unittest.TestCase):
             self.assertIn("__complete", (share / name).read_text())
         for page in (TOP / "docs").rglob("*"):
             self.assertTrue((share / "doc/millrace" / page.relative_to(TOP)).exists(), page)
+        for released in ("clocks", "decoding", "demotion", "events", "kerberos", "logins", "moving",
+                         "moving-schemas", "node-backups", "providers", "undelete", "validation"):
+            line = (share / f"doc/millrace/docs/{released}.md").read_text()
+            self.assertTrue((TOP / "docs" / re.search(r"\]\(([\w.]+)", line)[1]).exists(), line)
         for released in ("README.md", "operations.md", "security.md", "screenshots"):
             self.assertTrue((share / "doc/millrace/deploy" / released).exists(), released)
 

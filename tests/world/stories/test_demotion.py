@@ -1,4 +1,4 @@
-"""The rules of docs/demotion.md that are about time. tests/harms has each harm on a real kernel."""
+"""The times of demotions in docs/recovery.md. tests/harms has each harm on a real kernel."""
 import contextlib
 import re
 import time
