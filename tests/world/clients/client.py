@@ -45,6 +45,7 @@ class Shared:
         self.findings: list[Finding] = []
         self.counts: Counter[str] = Counter()
         self.has_damage = False
+        self.dismissals: Container[int] = ()  # with these errors, the cluster sends a client away
         self.is_ending = False  # the faults are over, so clients finish their work
         self.has_all_jobs = False  # the writers have ended
 
@@ -115,6 +116,8 @@ class Client:
         """Reports an error code that a correct broker does not give here."""
         if error:
             self.last_trouble = f"broker {broker} answered {api.name} with error {error}"
+            if error in self.shared.dismissals:
+                raise Halted()
             if error not in allowed:
                 self.report("error-code", self.last_trouble)
 

@@ -162,7 +162,7 @@ class Worker(Client):
     def _is_empty(self) -> bool:
         topic = compact_string(self.jobs[0].topic) + compact_numbers(p.index for p in self.jobs)
         body = compact_array([compact_string(self.queue.name) + compact_array([topic])])
-        result = self.try_coordinator(self.key, DESCRIBE_OFFSETS, body, _start_offsets)
+        result = self.try_coordinator(self.key, DESCRIBE_OFFSETS, body, start_offsets)
         if result is None:
             return False
         ends = {p.index: p.committed_end for p in self.jobs}
@@ -170,7 +170,7 @@ class Worker(Client):
         return all(result[1].get(index, 0) >= end for index, end in ends.items())
 
 
-def _start_offsets(answer: Reader) -> tuple[int, dict[int, int]]:
+def start_offsets(answer: Reader) -> tuple[int, dict[int, int]]:
     starts = {}
     answer.take(">i"), answer.size(), answer.string()
     for _ in answer.structures():

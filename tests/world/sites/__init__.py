@@ -1,0 +1,1 @@
+"""Two sites in one world. README.md explains the play."""
