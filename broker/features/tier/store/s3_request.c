@@ -1,5 +1,6 @@
 /* One request to S3: its signature, its repetitions, and the cause if it fails. */
 #include <errno.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <stdio.h>
 #include <time.h>
@@ -26,7 +27,7 @@
 struct sending {
     struct s3 *s;
     struct s3_request *r;
-    char md5[64]; /* the header; "": there is no body */
+    char md5[S3_MD5_SIZE]; /* the header; "": there is no body */
     int64_t body_bytes;
     struct aws_keys keys;
     int64_t ahead_ms; /* with which it was signed */
@@ -56,25 +57,31 @@ static int64_t body_read(const void *request, int64_t position, void *to, size_t
     return 0;
 }
 
-static int digest_body(struct sending *x)
+/* The MD5 is a checksum here and protects no secret, so FIPS mode allows it. But OpenSSL hides it
+ * then, or has not even loaded it. */
+int s3_body_digest(const struct s3_request *r, char header[S3_MD5_SIZE], int64_t *bytes)
 {
-    const struct s3_request *r = x->r;
     uint8_t digest[EVP_MAX_MD_SIZE], *piece = mem_alloc(PIECE_BYTES);
     unsigned size = 0;
     struct buffer text = {0};
+    EVP_MD *md5 = EVP_MD_fetch(NULL, "MD5", "-fips");
+    OSSL_LIB_CTX *unconfigured = md5 == NULL ? OSSL_LIB_CTX_new() : NULL;
+    if (unconfigured != NULL)
+        md5 = EVP_MD_fetch(unconfigured, "MD5", "-fips");
+    ERR_clear_error();
     EVP_MD_CTX *md = EVP_MD_CTX_new();
-    int64_t n = EVP_DigestInit_ex(md, EVP_md5(), NULL) == 1 ? 1 : -ENOTSUP;
-    for (; n > 0; x->body_bytes += n)
-        if ((n = body_read(r, x->body_bytes, piece, PIECE_BYTES)) > 0)
+    int64_t n = md5 != NULL && EVP_DigestInit_ex(md, md5, NULL) == 1 ? 1 : -ENOTSUP;
+    for (*bytes = 0; n > 0; *bytes += n)
+        if ((n = body_read(r, *bytes, piece, PIECE_BYTES)) > 0)
             CHECK(EVP_DigestUpdate(md, piece, (size_t)n) == 1);
     if (n == 0)
         CHECK(EVP_DigestFinal_ex(md, digest, &size) == 1);
-    else
-        snprintf(x->reason, STORE_REASON_SIZE, "the MD5 of an upload: %s", strerror((int)-n));
     base64_append(&text, slice_of(digest, size));
-    snprintf(x->md5, sizeof(x->md5), "content-md5:" SLICE_FMT, SLICE_ARG(buffer_slice(&text)));
+    snprintf(header, S3_MD5_SIZE, "content-md5:" SLICE_FMT, SLICE_ARG(buffer_slice(&text)));
     buffer_deinit(&text);
     EVP_MD_CTX_free(md);
+    EVP_MD_free(md5);
+    OSSL_LIB_CTX_free(unconfigured);
     free(piece);
     return (int)n;
 }
@@ -322,9 +329,11 @@ static void wait_tell(struct s3 *s, const char *reason, int64_t left_ms)
 int s3_send(struct s3 *s, struct s3_request *r, char reason[STORE_REASON_SIZE])
 {
     struct sending x = {.s = s, .r = r, .reason = reason};
-    int err = r->parts_count > 0 ? digest_body(&x) : 0;
-    if (err != 0)
+    int err = r->parts_count > 0 ? s3_body_digest(r, x.md5, &x.body_bytes) : 0;
+    if (err != 0) {
+        snprintf(reason, STORE_REASON_SIZE, "the MD5 of an upload: %s", strerror(-err));
         return err == -ENOENT ? -EIO : err;
+    }
     int64_t began_ms = clock_monotonic_ms();
     for (int attempts = 1; (err = attempt(&x, attempts > 1)) == -EAGAIN; attempts++) {
         int64_t now_ms = clock_monotonic_ms();

@@ -1,9 +1,11 @@
 /* The pure parts of the S3 store. AWS's addresses are only text here. */
+#include <openssl/evp.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "broker/features/tier/store/addresses.h"
 #include "broker/features/tier/store/profile.h"
+#include "broker/features/tier/store/s3_internal.h"
 #include "broker/features/tier/store/sigv4.h"
 #include "broker/features/tier/store/xml.h"
 #include "proto/base/vec.h"
@@ -17,6 +19,22 @@ static const char *place(const char *url, const char *endpoint, const char *regi
         return "refused";
     snprintf(text, sizeof(text), "%s://%s%s/%s", b.scheme, b.host, b.path, b.prefix);
     return text;
+}
+
+/* The second query hides all algorithms, as if only the FIPS provider were loaded. */
+TEST(an_upload_has_its_checksum_in_fips_mode)
+{
+    static const char *const QUERIES[] = {"fips=yes", "provider=fips", ""};
+    struct store_part part = {.bytes = (const uint8_t *)"abc", .size = 3};
+    FOR_EACH (query, QUERIES, ARRAY_COUNT(QUERIES)) {
+        char header[S3_MD5_SIZE];
+        int64_t bytes;
+        assert_int_equal(EVP_set_default_properties(NULL, *query), 1);
+        assert_int_equal(
+            s3_body_digest(&(struct s3_request){.parts = &part, .parts_count = 1}, header, &bytes),
+            0);
+        assert_string_equal(header, "content-md5:kAFQmDzST7DWlj99KOF/cg==");
+    }
 }
 
 TEST(the_bucket_is_in_the_host_name_only_for_aws_and_a_name_without_dots)
