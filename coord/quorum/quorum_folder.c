@@ -52,14 +52,22 @@ static int rights_look(const struct quorum *q, char path[PATH_MAX])
     return err;
 }
 
+static bool is_short(const char *dir, uint64_t needed_bytes)
+{
+    struct statvfs disk;
+    return statvfs(dir, &disk) == 0 && disk.f_blocks > 0 &&
+           disk.f_bavail * disk.f_frsize < needed_bytes;
+}
+
 static int look(const struct quorum *q, uint64_t needed_bytes)
 {
     char path[PATH_MAX];
-    struct statvfs disk;
-    int err = rights_look(q, path);
-    if (err != 0 || statvfs(q->raft_dir, &disk) != 0 || disk.f_blocks == 0)
-        return err;
-    return disk.f_bavail * disk.f_frsize < needed_bytes ? -ENOSPC : 0;
+    return rights_look(q, path) ?: is_short(q->raft_dir, needed_bytes) ? -ENOSPC : 0;
+}
+
+bool folder_has_room(const char *dir)
+{
+    return !is_short(dir, SEGMENT_BYTES);
 }
 
 int folder_check_rights(const struct quorum *q)

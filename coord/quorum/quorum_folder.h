@@ -12,6 +12,8 @@ struct quorum;
 
 /* Before the log is read. Returns -errno, after logging it, if this user may not use a file. */
 int folder_check_rights(const struct quorum *q) MUST_CHECK;
+/* Returns false if the disk has no room for one more file of the log. */
+bool folder_has_room(const char *dir);
 /* Notes the result of a write to the folder, 0 or -errno, among the node's troubles. */
 void folder_note(const struct quorum *q, int err);
 /* Notes among the node's troubles which file libraft is trying again to write, or that there is

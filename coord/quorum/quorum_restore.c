@@ -20,13 +20,16 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "coord/quorum/quorum_folder.h"
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
 
 #define TRAILING      1 /* entries kept behind the snapshot */
 #define LOOK_US       10000
+#define LOOKS_PER_S   (1000000 / LOOK_US)
 #define RESTORE_S_MAX 300
+#define FULL_S_MAX    10 /* a restore of small metadata takes less than a second */
 
 /* --- QUORUM thread --- */
 
@@ -144,6 +147,17 @@ static bool is_backup(const char *file)
     return right;
 }
 
+/* A node waits until there is room. A command must say so, and end. */
+static int check_room(const char *dir)
+{
+    if (folder_has_room(dir))
+        return 0;
+    LOG_ERROR("cannot restore",
+              "dir=%s error=\"%s\" way_out=\"make 32 MiB of room, and restore again\"", dir,
+              strerror(ENOSPC));
+    return -ENOSPC;
+}
+
 int quorum_restore(const struct quorum_options *options, const char *file)
 {
     struct quorum_options own = *options;
@@ -153,11 +167,15 @@ int quorum_restore(const struct quorum_options *options, const char *file)
     own.callbacks = (struct quorum_callbacks){0};
     if (file != NULL && !is_backup(file))
         return -EBADMSG;
-    int err = quorum_start(&own, &q);
-    if (err != 0)
+    int err = file != NULL ? check_room(own.dir) : 0;
+    if (err != 0 || (err = quorum_start(&own, &q)) != 0)
         return err;
-    for (int i = 0; i < RESTORE_S_MAX * (1000000 / LOOK_US) && !atomic_load(&q->restore.done); i++)
+    for (int i = 0; i < RESTORE_S_MAX * LOOKS_PER_S && !atomic_load(&q->restore.done); i++) {
+        /* The quorum cannot be stopped cleanly while its database waits for room. */
+        if (i >= FULL_S_MAX * LOOKS_PER_S && check_room(own.dir) != 0)
+            _exit(EXIT_FAILURE);
         usleep(LOOK_US);
+    }
     if (!atomic_load(&q->restore.done)) {
         LOG_ERROR("the restore did not end in time: try again", "dir=%s", own.dir);
         err = -ETIMEDOUT;
