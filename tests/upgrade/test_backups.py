@@ -57,6 +57,15 @@ def test_both_versions_build_on_each_others_backups_of_a_cluster(make_cluster, t
     assert [m.value() for m in read_messages(cluster.bootstrap(), "orders", 1)] == values
 
 
+def test_the_release_refuses_an_incomplete_backup(make_cluster, tmp_path):
+    cluster, url = make_cluster(1), tmp_path / "backup"
+    cluster.create_topic("half", 1, 1, max_message_bytes="0",
+                         delete_retention_ms=str(2**63 - 2))  # as `topic restore` leaves it
+    made = subprocess.run([BINARY, "backup", "create", url, "-b", cluster.bootstrap()])
+    read = subprocess.run([server(RELEASES[0]), "backup", "verify", url], capture_output=True)
+    assert made.returncode == read.returncode == 1 and b"half-0" in read.stderr
+
+
 @pytest.mark.parametrize("release", since(THIRD), ids=short)
 def test_store_of_a_release_is_restored_once_its_cluster_is_gone(make_cluster, tmp_path, release):
     store, backup = tmp_path / "store", tmp_path / "backup"

@@ -130,7 +130,7 @@ static void last_take(struct inheriting *k, struct map *tail_ids)
             continue;
         log->manifest = manifest_decode(buffer_slice(&of->saved.pieces));
         log->start_offset = of->saved.start_offset;
-        log->end_offset = of->saved.end_offset;
+        log->end_offset = manifest_end_of(of);
         log->is_inherited = true;
         FOR_EACH (p, log->manifest.pieces.items, log->manifest.pieces.count)
             map_put(tail_ids, MAP_KEY(p->tail_id), log);

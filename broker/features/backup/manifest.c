@@ -13,6 +13,12 @@ enum manifest_lack manifest_lack_of(struct slice bytes)
                : LACK_NONE;
 }
 
+int64_t manifest_end_of(const struct point_log *log)
+{
+    return log->saved.end_offset -
+           (manifest_lack_of(buffer_slice(&log->saved.pieces)) != LACK_NONE);
+}
+
 struct manifest manifest_decode(struct slice bytes)
 {
     struct manifest m = {0};

@@ -10,11 +10,15 @@
  *   last CRC uint32, last leader epoch int32, whole bytes int64, { tail's id int64, piece }*,
  *   and one byte with an enum manifest_lack, unless that is LACK_NONE
  *
+ * The first version with such backups skips that byte. So a log that lacks records is stored with
+ * an end one beyond its real end, and that version refuses it as damaged.
+ *
  * The start_offset of a piece is manifest_link() of the piece before it, or MANIFEST_NO_LINK. Older
  * versions wrote 0.
  */
 #pragma once
 
+#include "coord/database/point_file.h"
 #include "replication/tier/restore_points.h"
 
 struct manifest_piece {
@@ -46,6 +50,8 @@ struct manifest manifest_decode(struct slice bytes);
 void manifest_encode(const struct manifest *m, struct buffer *out);
 int64_t manifest_bytes(const struct manifest *m);
 enum manifest_lack manifest_lack_of(struct slice bytes);
+/* Where the log's pieces end. */
+int64_t manifest_end_of(const struct point_log *log);
 /* Such as "had no leader". */
 const char *manifest_lack_text(enum manifest_lack lack);
 /* A number that names the piece. */

@@ -250,7 +250,7 @@ static void gather_backup(struct moment *m)
                 rebuild_add(r, &source);
         }
         vec_deinit(&manifest.pieces);
-        r->needed_end = r->newest_end = r->log->saved.end_offset;
+        r->needed_end = r->newest_end = manifest_end_of(r->log);
         r->log->start_offset = r->log->saved.start_offset;
         r->log->drops_head = true;
     }

@@ -1,6 +1,8 @@
 /* A later generation has another history. Its records are told, but cannot be used. */
 #include "broker/features/backup/newer.h"
 
+#include "broker/features/backup/manifest.h"
+
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -79,7 +81,7 @@ int newer_tell(struct newer *n)
     FOR_EACH (log, n->file->logs.items, n->file->logs.count) {
         struct piece_key key = {log->topic_id, log->partition};
         int64_t end = (intptr_t)map_remove(&n->ends, MAP_KEY(key));
-        if (end <= MAX(log->log_end_offset, log->saved.end_offset))
+        if (end <= MAX(log->log_end_offset, manifest_end_of(log)))
             continue;
         fprintf(stderr,
                 "millrace: %s-%d gives up the offsets %" PRId64 " to %" PRId64

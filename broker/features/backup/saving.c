@@ -325,7 +325,7 @@ int saving_finish(struct saving *s, const char *path, struct point_file *file, i
         s->all_bytes += bytes;
         log->manifest.whole_bytes = log->manifest.whole_bytes ?: bytes;
         of->saved.start_offset = log->start_offset;
-        of->saved.end_offset = log->end_offset;
+        of->saved.end_offset = log->end_offset + (log->manifest.lack != LACK_NONE);
         of->saved.end_before = log->end_before;
         manifest_encode(&log->manifest, &of->saved.pieces);
     }
