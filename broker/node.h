@@ -52,6 +52,8 @@ struct node {
     struct barrier barrier;             /* waits until every broker has a change */
     struct controller_host *controller; /* runs the controller while this node leads the quorum */
 
+    _Atomic int64_t purges_wait_until_ms; /* monotonic; a backup reads what they would delete */
+
     struct services services;
     struct subsystems subsystems; /* the features */
 

@@ -10,6 +10,10 @@
  * metadata: a topic, old records, or values of compacted keys. The next round asks only for logs
  * that have grown, so rounds get short. The last round counts in any case. What it lacks is noted
  * in the backup, which is incomplete then.
+ *
+ * Purges can come more often than the shortest round lasts. What they delete is needed: in the
+ * metadata its group has not read it yet, and the results are not in the backup. So once a log has
+ * overtaken a round, the brokers let purges wait during each further one.
  */
 #include <errno.h>
 #include <sys/stat.h>
@@ -36,7 +40,8 @@
 #define SETTLE_MS      2000
 #define OUTDATED_BYTES (16 << 20) /* of a compacted log, which are not worth a new copy */
 #define METADATA_MS    600000
-#define AGAIN          (-1) /* beside the exit statuses: try once more */
+#define PURGES_WAIT_MS 10000 /* ends the wait if this command dies */
+#define AGAIN          (-1)  /* beside the exit statuses: try once more */
 
 struct creating {
     struct cluster *c;
@@ -46,7 +51,7 @@ struct creating {
     int64_t taken_ms;
     struct map starts, before, ends; /* struct piece_key -> struct place */
     int round, rounds_wanted;
-    bool has_begun, is_full;
+    bool has_begun, is_full, was_overtaken;
     int64_t keep;
     int16_t given_up_for; /* the last error with which a log was given up */
     int status;           /* for that error */
@@ -287,7 +292,7 @@ static bool start_follow(struct creating *k, struct copying *p, const struct poi
         lack_note(k, log, LACK_OVERTAKEN, ROUNDS_MAX);
     else if (of->lowest_commit == INT64_MAX)
         lack_note(k, log, LACK_NONE, ROUNDS_FEW);
-    log->is_hasty = true;
+    log->is_hasty = k->was_overtaken = true;
     saved_log_start_at(log, log->start_offset = now.offset);
     return true;
 }
@@ -387,15 +392,31 @@ static int begin(struct creating *k)
                                                                         : STATUS_REFUSED;
 }
 
+/* A broker that is down or older goes on, which at worst costs the round. */
+static void purges_hold(struct creating *k, int32_t wait_ms)
+{
+    struct copy_metadata_request in = {.position = -1, .purges_wait_ms = wait_ms};
+    struct copy_metadata_response out;
+    for (size_t i = 0; i < k->c->nodes.count; i++) {
+        struct lead broker = {.cluster = k->c, .leader = k->c->nodes.items[i].id};
+        (void)!lead_ask(&broker, API_COPY_METADATA, 0, &in, &k->c->arena, &out);
+    }
+}
+
 static int round_run(struct creating *k)
 {
     int status = k->has_begun ? STATUS_DONE : begin(k);
+    bool holds = k->was_overtaken;
     k->rounds_wanted = 0;
+    if (holds)
+        purges_hold(k, PURGES_WAIT_MS);
     if (status == STATUS_DONE)
         status = offsets_read(k, OFFSET_FIRST, 0, &k->starts)
                      ?: offsets_read(k, OFFSET_END, 0, &k->before);
     if (status == STATUS_DONE)
         status = metadata_read(k) ?: offsets_read(k, OFFSET_END, 0, &k->ends) ?: logs_copy(k);
+    if (holds)
+        purges_hold(k, 0);
     return status == STATUS_DONE && k->round < MIN(k->rounds_wanted, ROUNDS_MAX) ? AGAIN : status;
 }
 

@@ -4,8 +4,9 @@ versions 0
 flexible 0+
 
 request
-  position  int64  # 0: take a new snapshot
-  id        int64  # of the snapshot, for the later parts
+  position       int64  # 0: take a new snapshot. -1: only note purges_wait_ms
+  id             int64  # of the snapshot, for the later parts
+  purges_wait_ms int32  tag=0  # for so long DeleteRecords waits on this broker
 
 response
   error_code  int16  # SNAPSHOT_NOT_FOUND: it was replaced. POLICY_VIOLATION: it has secrets

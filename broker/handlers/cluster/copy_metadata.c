@@ -88,6 +88,9 @@ HANDLER(copy_metadata)
     if (req->image == NULL) {
         out->error_code = ERR_BROKER_NOT_AVAILABLE;
         request_reply(req);
+    } else if (in->position == -1) {
+        atomic_store(&req->node->purges_wait_until_ms, clock_monotonic_ms() + in->purges_wait_ms);
+        request_reply(req);
     } else if (in->position != 0 || !request_catch_up(req)) {
         bool trusted = req->conn->tls != NULL && access_is_checked(req) &&
                        slice_is_null(access_principal(req));

@@ -1,5 +1,5 @@
 /* DeleteRecords deletes all records below an offset. The answer waits until every in-sync replica
- * has done so. */
+ * has done so. A backup that purges have overtaken can make them wait for a moment. */
 #include "broker/core/config/topic_settings.h"
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/request.h"
@@ -7,8 +7,11 @@
 #include "broker/node.h"
 #include "coord/image/image_mirrors.h"
 #include "coord/image/topic_rules.h"
+#include "proto/base/clock.h"
 
-#define TIMEOUT_MS_MIN 1000 /* time for the disk: clients that do not wait for replicas send 0 */
+#define TIMEOUT_MS_MIN     1000  /* for the disk: clients that do not wait for replicas send 0 */
+#define BACKUP_WAIT_MS_MAX 10000 /* a third of a client's usual request.timeout.ms */
+#define BACKUP_LOOK_MS     20
 
 static enum error_code check_topic(struct request *req, const struct image_topic *topic)
 {
@@ -65,9 +68,25 @@ static void finish(struct request *req)
     request_reply(req);
 }
 
+void handle_delete_records(struct request *req);
+
+/* The topic may have been replaced meanwhile, or have become a mirror's. */
+static void run_again(struct request *req)
+{
+    image_unref(req->image);
+    req->image = quorum_image(req->node->quorum);
+    handle_delete_records(req);
+}
+
 HANDLER(delete_records)
 {
     thread_assert(&NET);
+    int64_t waited_ms = (clock_monotonic_us() - req->start_us) / 1000;
+    if (clock_monotonic_ms() < atomic_load(&req->node->purges_wait_until_ms) &&
+        waited_ms < MIN(in->timeout_ms / 2, BACKUP_WAIT_MS_MAX)) {
+        request_when_any(req, BACKUP_LOOK_MS, run_again);
+        return;
+    }
     out->topics = delete_records_topic_result_array(&req->arena, in->topics_count);
     out->topics_count = in->topics_count;
     for (int i = 0; i < in->topics_count; i++) {

@@ -5,6 +5,7 @@ import re
 import shutil
 import subprocess
 import threading
+import time
 
 from backups import BINARY, lose_everything, millrace
 from commands import set_topic
@@ -61,10 +62,9 @@ def meanwhile(step):
 
 
 def test_purges_and_new_topics_stop_no_backup(make_cluster, tmp_path):
-    """One topic deletes each record as soon as its group has it. That may be too quick for any
-    backup, but then only this topic is incomplete."""
+    """One topic deletes each record as soon as its group has it. No round is so quick."""
     cluster, url = make_cluster(1), tmp_path / "backup"
-    cluster.create_topic("idle", partitions=100, replicas=1)
+    cluster.create_topic("idle", partitions=600, replicas=1)
     cluster.create_topic("shuffle", replicas=1)
     with cluster.connect(1) as conn, cluster.connect(1) as other:
         for partition in range(100):
@@ -75,17 +75,15 @@ def test_purges_and_new_topics_stop_no_backup(make_cluster, tmp_path):
             groups.offset_commit(conn, "app", "shuffle", number + 1)
             assert api.delete_records(conn, "shuffle", number + 1) == (number + 1, 0)
 
-        with meanwhile(purge):
-            done = run("backup", "create", url, "-b", cluster.bootstrap())
-        named = re.findall(r"(\S+) deleted records faster", done.stderr)
-        assert (done.returncode, named, states(url)) in [(0, [], ["whole"]),
-                                                         (1, ["shuffle-0"], ["incomplete"])]
-        with meanwhile(lambda number: api.create_topics(other, [api.topic_spec(f"new-{number}")])):
-            assert create(cluster, url)["state"] == "whole"
-    come_back(cluster, url, "--at", listed(url)[0]["time"], *["--accept=incomplete"] * len(named))
+        def add_topic(number):
+            api.create_topics(other, [api.topic_spec(f"new-{number}")])
+            time.sleep(0.1)
+
+        with meanwhile(purge), meanwhile(add_topic):
+            assert [create(cluster, url)["state"] for _ in range(10)] == ["whole"] * 10
+    come_back(cluster, url)
     assert values_of(cluster, "idle", 100) == [[b"x"]] * 100
-    start = Tier(cluster, None).offset("shuffle", -2).offset
-    assert named or start <= committed(cluster, "app", "shuffle")
+    assert Tier(cluster, None).offset("shuffle", -2).offset <= committed(cluster, "app", "shuffle")
 
 
 def test_a_partition_without_a_leader_costs_only_itself(make_cluster, tmp_path):
@@ -259,6 +257,27 @@ def test_a_node_from_another_backup_does_not_join(make_cluster, tmp_path):
         millrace("restore", cluster, node, *words)
     cluster.start(1)
     cluster.up_again()
+    cluster.await_isr("t", 3)
+    assert values_of(cluster, "t") == [values]
+
+
+def test_a_node_that_was_not_restored_leads_nothing_until_it_is(make_cluster, tmp_path):
+    cluster, url = make_cluster(3), tmp_path / "backup"
+    with cluster.connect(1) as conn:
+        api.create_topics(conn, [api.topic_spec("t", -1, -1, assignments=[(0, [2, 1, 3])])])
+    cluster.await_leader("t")
+    values = fill(cluster, "t", 5)
+    create(cluster, url)
+    lose_everything(cluster)
+    millrace("restore", cluster, 1, url, "--nodes", "1,2")
+    cluster.start(1)
+    cluster.up_again()
+    until(lambda: "in a log folder that is gone topic=t" in cluster.log(2), what="the complaint")
+    assert "neither read nor written: t" in said("doctor", "-b", cluster.address(1), status=1)
+    cluster.stop(2)
+    shutil.rmtree(cluster.data(2))
+    millrace("restore", cluster, 2, url, "--nodes", "1,2")
+    cluster.start(2)
     cluster.await_isr("t", 3)
     assert values_of(cluster, "t") == [values]
 
