@@ -9,6 +9,8 @@
 #include "cli/habits.h"
 #include "cli/output/say.h"
 
+#pragma GCC diagnostic ignored "-Wmissing-field-initializers" /* must_be_whole is rare */
+
 const struct option GLOBAL_OPTIONS[] = {
     {'b', "bootstrap-server", "HOST:PORT,...",
      "any broker of the cluster (default: 127.0.0.1:9092)"},
@@ -45,16 +47,6 @@ static const struct option *find_in(const struct option *options, char letter, c
     return NULL;
 }
 
-/* Scripts have shortened other options to beginnings that these have, too. */
-static bool must_be_whole(const struct option *option)
-{
-    static const char *const NAMES[] = {"accept", "brokers", "cluster", "keep-records"};
-    FOR_EACH (name, NAMES, ARRAY_COUNT(NAMES))
-        if (strcmp(option->name, *name) == 0)
-            return true;
-    return false;
-}
-
 /* Returns the only option whose name begins like this. */
 static const struct option *find_shortened(const struct option *options, const char *name,
                                            size_t size)
@@ -62,7 +54,7 @@ static const struct option *find_shortened(const struct option *options, const c
     const struct option *found = NULL;
     int count = 0;
     for (; options != NULL && options->name != NULL; options++)
-        if (size > 0 && strncmp(options->name, name, size) == 0 && !must_be_whole(options) &&
+        if (size > 0 && strncmp(options->name, name, size) == 0 && !options->must_be_whole &&
             count++ == 0)
             found = options;
     return count == 1 ? found : NULL;
@@ -108,7 +100,7 @@ static int option_read(struct args *a, char **words, int count, int *i)
         value = word[2 + size] == '=' ? word + 3 + size : NULL;
         /* --accept is --accept-loss, unless a name follows. An option or a path is no name. */
         const char *next = *i + 1 < count ? words[*i + 1] : "-";
-        if (must_be_whole(option) && value == NULL && (next[0] == '-' || strpbrk(next, "./")))
+        if (option->must_be_whole && value == NULL && (next[0] == '-' || strpbrk(next, "./")))
             option = find_shortened(a->command->options, word + 2, size) ?: option;
         if (option->value == NULL && value != NULL)
             return say(STATUS_USAGE, "--%s takes no value", option->name);

@@ -3,6 +3,9 @@
 
 #include "cli/args.h"
 
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wmissing-field-initializers" /* must_be_whole is rare */
+
 /* --- options of a node's commands --- */
 
 #define NODE_SET                                                                                   \
@@ -18,11 +21,13 @@ static const struct option BACKUP[] = {
     {0, "link-dest", "EARLIER_BACKUP", "hard-link the segments that this backup has already"}, {0}};
 #define STORE_CONFIG                                                                               \
     0, "store-config", "FILE", "remote.storage.* settings for the URL, such as keys"
-#define AT_TIME     0, "at", "TIME", "the last one up to then: 2026-02-14T10:30, -2h or now"
-#define OWNER       0, "owner", "NUMBER", "which of two clusters with one cluster.id"
-#define OF_CLUSTER  0, "cluster", "ID", "which cluster, if the URL has several"
-#define KEEP        0, "keep", "COUNT", "keep this many, and the last whole one of each history"
-#define ACCEPT_LOSS 0, "accept", "NAME,NAME", "give up what a refusal has named; repeatable"
+#define AT_TIME 0, "at", "TIME", "the last one up to then: 2026-02-14T10:30, -2h or now"
+#define OWNER   0, "owner", "NUMBER", "which of two clusters with one cluster.id"
+#define OF_CLUSTER                                                                                 \
+    0, "cluster", "ID", "which cluster, if the URL has several", .must_be_whole = true
+#define KEEP 0, "keep", "COUNT", "keep this many, and the last whole one of each history"
+#define ACCEPT_LOSS                                                                                \
+    0, "accept", "NAME,NAME", "give up what a refusal has named; repeatable", .must_be_whole = true
 static const struct option BACKUP_CREATE[] = {
     {KEEP},
     {0, "full", NULL, "copy everything, also what the last backup has"},
@@ -55,9 +60,10 @@ static const struct option TOPIC_RESTORE[] = {
 static const struct option RESTORE[] = {
     {AT_TIME},
     {0, "dry-run", NULL, "read everything, and only say what would come back"},
-    {0, "brokers", "ID,ID", "all brokers of the new cluster, if it has other ones"},
+    {0, "brokers", "ID,ID", "all brokers of the new cluster, if it has other ones",
+     .must_be_whole = true},
     {0, "nodes", "ID,ID", "restore on these nodes; the first gets the metadata"},
-    {0, "keep-records", "TOPIC,TOPIC", "give these topics retention.ms=-1"},
+    {0, "keep-records", "TOPIC,TOPIC", "give these topics retention.ms=-1", .must_be_whole = true},
     {ACCEPT_LOSS},
     {0, "read-only", NULL, "rehearse: the cluster never writes to the store of tiered topics"},
     {OF_CLUSTER},
@@ -388,6 +394,8 @@ static const struct option MIRROR_DELETE[] = {
     {0, "force", NULL, "also if topics are not promoted; they then take no writes"},
     {'y', "yes", NULL, "do not ask for confirmation"},
     {0}};
+
+#pragma GCC diagnostic pop
 
 /* --- commands --- */
 
