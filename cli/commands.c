@@ -112,6 +112,7 @@ static const struct option TOPIC_UNDELETE[] = {
     {0, "as", "NEW", "give it another name"},
     {0, "replace", NULL, "delete the topic that has the name now"},
     {0, "id", "ID", "which one, if several have this name (default: the last)"},
+    {0, "accept", "readers", "the ACLs of its name may let more users read it than before"},
     {0, "dry-run", NULL, "only check whether it can come back"},
     {0}};
 static const struct option TOPIC_PURGE[] = {

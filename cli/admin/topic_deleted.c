@@ -144,9 +144,12 @@ static int serving_await(struct cluster *c, struct slice name)
 
 int run_topic_undelete(struct cluster *c, const struct args *a)
 {
-    const char *as = arg(a, "as");
+    const char *as = arg(a, "as"), *accepted = arg(a, "accept");
+    if (accepted != NULL && strcmp(accepted, "readers") != 0)
+        return say(STATUS_USAGE, "--accept takes only readers here");
     struct alter_deleted_topic_request in = {.new_name = slice_from_text(as != NULL ? as : ""),
                                              .replaces = arg(a, "replace") != NULL,
+                                             .adds_readers = accepted != NULL,
                                              .validate_only = arg(a, "dry-run") != NULL};
     struct alter_deleted_topic_response out = {0};
     int status =

@@ -10,6 +10,7 @@ request
   new_name       string  # empty: it keeps its name
   replaces       bool    # a topic that has the name now is deleted
   validate_only  bool
+  adds_readers   bool    tag=0  # the ACLs of its name may let more principals read it
 
 response
   error_code     int16

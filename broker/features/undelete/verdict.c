@@ -2,7 +2,10 @@
 #include "broker/features/undelete/verdict.h"
 
 #include "coord/image/best_log.h"
+#include "proto/base/map.h"
 #include "proto/base/vec.h"
+
+#define NAMED_MAX 10
 
 /* --- Replicas --- */
 
@@ -88,9 +91,24 @@ struct slice verdict_on_readers(const struct access_rules *before, const struct 
                                  .host = SLICE("*")};
     if (before->open && before->count == 0)
         return SLICE("");
-    const struct acl *gain =
-        now->open && now->count == 0 ? find_gain(before, now, &everyone) : NULL;
-    for (int i = 0; i < now->count && gain == NULL; i++)
-        gain = find_gain(before, now, &now->acls[i]);
-    return gain != NULL ? arena_copy(arena, gain->principal) : SLICE("");
+    if (now->open && now->count == 0) {
+        const struct acl *gain = find_gain(before, now, &everyone);
+        return gain != NULL ? arena_copy(arena, gain->principal) : SLICE("");
+    }
+    struct map seen = {0};
+    struct slice names = SLICE("");
+    FOR_EACH (acl, now->acls, now->count) {
+        const struct acl *gain = find_gain(before, now, acl);
+        if (gain == NULL || map_find(&seen, gain->principal) != NULL)
+            continue;
+        if (seen.count < NAMED_MAX)
+            names = arena_printf(arena, SLICE_FMT "%s" SLICE_FMT, SLICE_ARG(names),
+                                 seen.count > 0 ? ", " : "", SLICE_ARG(gain->principal));
+        map_put(&seen, gain->principal, &seen);
+    }
+    if (seen.count > NAMED_MAX)
+        names = arena_printf(arena, SLICE_FMT " and %zu more", SLICE_ARG(names),
+                             seen.count - NAMED_MAX);
+    map_deinit(&seen);
+    return names;
 }

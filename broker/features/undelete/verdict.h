@@ -9,7 +9,7 @@
  * LOG_DOUBTFUL and empty, as it would be in the election. */
 struct slice verdict_on_replicas(const struct image *img, const struct image_topic *topic,
                                  struct arena *arena);
-/* Returns a principal that could read it only `now`, or an empty text. The rules have only the ACLs
- * of one topic. Any user may be in any group. */
+/* Lists the principals that could read it only `now`, or returns an empty text. The rules have only
+ * the ACLs of one topic. Any user may be in any group. */
 struct slice verdict_on_readers(const struct access_rules *before, const struct access_rules *now,
                                 struct arena *arena);

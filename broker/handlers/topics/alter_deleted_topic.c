@@ -48,8 +48,9 @@ static void counted(struct request *req, struct counted_topic *topic, int count)
 
 /* Only those who may see the ACLs learn who would gain. */
 static enum error_code check_readers(struct request *req, const struct deleted_topic *row,
-                                     struct slice name, char reason[200]) ON(NET)
+                                     struct slice name, struct slice *reason) ON(NET)
 {
+    const struct alter_deleted_topic_request *in = req->in;
     const struct deleted_content *kept = deleted_content_decode(row, &req->arena);
     bool open = config_number(req->parts->config, CONFIG_OPEN_WITHOUT_ACL) != 0;
     struct access_rules before = {kept->acls, kept->acls_count, open}, now = {.open = open};
@@ -57,17 +58,20 @@ static enum error_code check_readers(struct request *req, const struct deleted_t
     struct slice who = verdict_on_readers(&before, &now, &req->arena);
     if (who.size == 0)
         return ERR_NONE;
+    if (in->adds_readers)
+        return access_check(req, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_ALTER);
     if (!access_shows(req, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_DESCRIBE))
         who = SLICE("somebody");
-    snprintf(reason, 200,
-             "Under this name, %.*s could read the topic, and could not before. "
-             "Choose another name, or change the ACLs",
-             (int)MIN(who.size, 80), (const char *)who.data);
+    *reason = arena_printf(&req->arena,
+                           "Under this name, " SLICE_FMT " could read the topic, and could not "
+                           "before. Choose another name, or change the ACLs, or allow it with "
+                           "millrace topic undelete --accept readers",
+                           SLICE_ARG(who));
     return ERR_POLICY_VIOLATION;
 }
 
-static enum error_code check_undelete(struct request *req, const struct deleted_topic *row,
-                                      struct undelete_topic *c, char reason[200]) ON(NET)
+static enum error_code check_undelete(struct request *req, struct undelete_topic *c,
+                                      char reason[200]) ON(NET)
 {
     const struct alter_deleted_topic_request *in = req->in;
     const struct image_topic *other = in->replaces ? image_find_topic(req->image, c->name) : NULL;
@@ -75,9 +79,7 @@ static enum error_code check_undelete(struct request *req, const struct deleted_
         return ERR_TOPIC_DELETION_DISABLED;
     if (other != NULL)
         c->replaced = purger_plan(req->parts->services, req->image, other);
-    enum error_code err = metadata_check_undelete_topic(req->image, c, reason);
-    return err == ERR_NONE && access_is_checked(req) ? check_readers(req, row, c->name, reason)
-                                                     : err;
+    return metadata_check_undelete_topic(req->image, c, reason);
 }
 
 static void undelete(struct request *req, const struct deleted_topic *row) ON(NET)
@@ -89,12 +91,15 @@ static void undelete(struct request *req, const struct deleted_topic *row) ON(NE
     *c = (struct undelete_topic){
         .topic_id = row->id, .deleted_index = row->deleted_index, .name = next_name(req->in)};
     topic->row = row;
-    enum error_code err = check_undelete(req, row, c, reason);
+    enum error_code err = check_undelete(req, c, reason);
+    struct slice message = slice_from_text(reason);
+    if (err == ERR_NONE && access_is_checked(req))
+        err = check_readers(req, row, c->name, &message);
     out->replaced_id = c->replaced.topic_id;
     if (err == ERR_NONE)
         census_take(req, topic, 1, counted);
     else
-        refuse(req, err, slice_from_text(reason));
+        refuse(req, err, message);
 }
 
 static enum error_code check_rights(struct request *req,

@@ -45,6 +45,8 @@ AUDIT(alter_deleted_topic)
     id_add(a, "replaces", out->replaced_id);
     if (in->new_name.size > 0)
         audit_add(&a->change, "as=" SLICE_FMT, SLICE_ARG(in->new_name));
+    if (in->adds_readers)
+        audit_add(&a->change, "accept=readers");
     audit_entry(a, out->error_code, "topic", in->topic,
                 in->purges ? "a deleted topic of this name was purged" : "it was undeleted");
 }

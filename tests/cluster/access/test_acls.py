@@ -30,6 +30,8 @@ ELSEWHERE = {("delete_topics", "to see the name of an id"): "test_an_id_tells_it
              ("list_deleted_topics", ""): "test_an_undelete_gives_nobody_more_to_read",
              ("alter_deleted_topic", "to see which ACL is in the way"):
                  "test_an_undelete_gives_nobody_more_to_read",
+             ("alter_deleted_topic", "to accept new readers"):
+                 "test_an_undelete_gives_nobody_more_to_read",
              ("list_events", "to see settings"): "test_hidden_settings_and_users_in_events",
              ("explain", "to see settings"): "test_hidden_settings_and_users_in_events",
              ("list_events", "to see producers"): "test_hidden_producers_in_events",
@@ -237,10 +239,13 @@ def test_an_undelete_gives_nobody_more_to_read(world):
     assert undelete() == undelete(read_all, ("READ", "TOPIC", "x", DENY), new_name="x") == 0
     assert "somebody could read" in undelete(read_all)
     assert "somebody could read" in undelete(("READ", "TOPIC", "x"), new_name="x")
-    assert "User:ANONYMOUS could" in undelete(read_all, ("DESCRIBE", "CLUSTER", "kafka-cluster"))
     assert undelete(new_name=TOPIC, replaces=True) == ERRORS["TOPIC"]
     create_acls(world.admin, acl("bob", "ALL", "TOPIC", "wages"))
     assert "somebody could read" in undelete()
+    assert "User:ANONYMOUS, User:alice could" in undelete(
+        read_all, ("DESCRIBE", "CLUSTER", "kafka-cluster"))
+    assert undelete(read_all, adds_readers=True) == ERRORS["CLUSTER"]
+    assert undelete(read_all, ("ALTER", "CLUSTER", "kafka-cluster"), adds_readers=True) == 0
     world.allow()
 
 
