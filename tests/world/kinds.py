@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from types import ModuleType
 from typing import Any, Protocol
 
-KINDS = ("cluster",)
+KINDS = ("cluster", "operating", "sites")
 
 
 class Drawn(Protocol):

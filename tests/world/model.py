@@ -88,14 +88,16 @@ def stand_still(real_s: float) -> None:
 
 
 class Process:
-    """A program on a host. It appends its output to `log`, and its errors too, by default."""
+    """A program on a host. It reads `given`, and appends its output to `log`, and by default its
+    errors too."""
 
     def __init__(self, host: int, words: Sequence[str | Path], log: Path,
-                 variables: dict[str, str] | None = None, errors: Path | None = None) -> None:
+                 variables: dict[str, str] | None = None, errors: Path | None = None,
+                 given: Path = Path("/dev/null")) -> None:
         self.status: int | None = None  # as subprocess has it: a signal is negative
         self.number = LIBRARY.world_add(host)
         appending = os.O_WRONLY | os.O_CREAT | os.O_APPEND
-        files = [(os.POSIX_SPAWN_OPEN, 0, "/dev/null", os.O_RDONLY, 0),
+        files = [(os.POSIX_SPAWN_OPEN, 0, given, os.O_RDONLY, 0),
                  (os.POSIX_SPAWN_OPEN, 1, log, appending, 0o600),
                  (os.POSIX_SPAWN_OPEN, 2, errors or log, appending, 0o600)]
         environment = {"LD_PRELOAD": os.environ["LD_PRELOAD"], "WORLD_PROCESS": str(self.number),

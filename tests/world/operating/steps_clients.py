@@ -1,19 +1,18 @@
 """What applications do: they write, commit and work. And who is allowed to."""
 import json
 
-import confluent_kafka
-from compare import some
-from model import Queue, Record
-from sites import PATIENCE_S, Finding, Refused, eventually, expect, rows
-from steps import step, topics, when
+from .compare import some
+from .promises import Queue, Record
+from .sites import Finding, Refused, eventually, expect
+from .steps import step, topics, when
 
 USERS = ("alice", "bob")
 
 
-def new_records(w, topic, atomic=False):
+def new_records(w, topic):
     """In each partition, some keys are written again and again, and one only now."""
     number = w.number()
-    return [Record(p, f"k{i}" if i else f"only{number}", f"{number}.{p}.{i}", number, atomic)
+    return [Record(p, f"k{i}" if i else f"only{number}", f"<{number}.{p}.{i}>", number)
             for p in range(topic.partitions) for i in range(5)]
 
 
@@ -27,43 +26,24 @@ def send(site, name, records):
             raise Finding("writes", reason) from None
 
 
-def promise(w, topic, records):
-    topic.add(records)
-    w.written.setdefault(topic.number, {}).update({r.value: r for r in records})
-
-
 @step("always", topics(), lingers=True)
 def write(w, name):
     records = new_records(w, w.topics[name])
     send(w.site, name, records)
-    promise(w, w.topics[name], records)
+    w.note_sent(w.topics[name], records)
+    for record in records:
+        record.acknowledge()
 
 
 @step("clients", topics(lambda t: True, "commit", "abort"), lingers=True)
 def transact(w, name, end):
-    """The command line writes no transactions, so librdkafka does."""
-    records = new_records(w, w.topics[name], atomic=True)
-    w.topics[name].transacted = w.number()
-    producer = confluent_kafka.Producer({"bootstrap.servers": w.site.bootstrap(),
-                                         "transactional.id": "writer", "log_level": 0})
-    try:
-        producer.init_transactions(PATIENCE_S)
-        producer.list_topics(name, PATIENCE_S)
-        producer.begin_transaction()
-        for r in records:
-            producer.produce(name, r.value, r.key, r.partition)
-        producer.flush(PATIENCE_S)
-        (producer.commit_transaction if end == "commit" else producer.abort_transaction)(PATIENCE_S)
-    except confluent_kafka.KafkaException as error:
-        raise Finding("writes", error) from None
-    if end == "commit":
-        promise(w, w.topics[name], records)
+    w.traffic.transact(name, new_records(w, w.topics[name]), end == "commit")
 
 
-@step("clients", topics(lambda t: t.records, "first", "last"))
+@step("clients", topics(lambda t: t.needed(), "first", "last"))
 def commit(w, name, where):
     topic = w.topics[name]
-    record = topic.needed()[0 if where == "first" else -1]
+    record = [r for r in topic.needed() if r.offset is not None][0 if where == "first" else -1]
 
     def reset(site):
         done = site.ask("group", "reset", "readers", "-t", f"{name}:{record.partition}",
@@ -79,7 +59,7 @@ def take(w, name, count):
     """A worker finishes up to `count` jobs."""
     queue = w.topics[name].queue
     done = w.site.run("queue", "consume", f"workers-{name}", name, "-c", count, "--timeout", 1000)
-    values = [row["value"] for row in rows(done)]
+    values = [row["value"] for row in done.rows()]
     if "not acknowledged" in done.stderr:
         queue.may_repeat |= queue.waiting & set(values)
     wrong = []
@@ -103,6 +83,7 @@ def await_begun(w, name):
 def subscribe(w, name):
     """The group begins at the end, as it does by default."""
     w.site.do("config", "set", "group", f"workers-{name}", "share.isolation.level=read_committed")
+    w.traffic.finish()
     w.topics[name].queue = Queue({"share.isolation.level": "read_committed"})
     await_begun(w, name)
     write(w, name)
@@ -111,15 +92,15 @@ def subscribe(w, name):
 @step("clients", topics(lambda t: t.queue and t.records, "some", "all"), 2)
 def work(w, name, amount):
     topic = w.topics[name]
-    left = len(topic.jobs()) // 2 if amount == "some" else 0
+    wanted = {r.value for r in topic.jobs()}
+    left = len(wanted) // 2 if amount == "some" else 0
 
     def attempt():
-        if len(topic.jobs()) > left:
+        if len(wanted & topic.queue.waiting) > left:
             again = len(topic.queue.may_repeat - topic.queue.waiting)
-            replaced = len(topic.records) - len(topic.needed())
-            take(w, name, len(topic.jobs()) - left + again + replaced)
-        expect(len(topic.jobs()) <= left, "jobs",
-               f"{some(r.value for r in topic.jobs())} of {name} are not delivered")
+            take(w, name, len(topic.queue.waiting) - left + again)
+        expect(len(wanted & topic.queue.waiting) <= left, "jobs",
+               f"{some(wanted & topic.queue.waiting)} of {name} are not delivered")
     eventually(attempt)
 
 

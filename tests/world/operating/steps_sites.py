@@ -2,13 +2,14 @@
 import copy
 import functools
 import re
+import time
 
-from compare import compare, same
-from sites import Finding, Refused, Site, eventually, expect
-from steps import step, when
-from steps_clients import USERS, new_records, send, user_set
-from steps_schemas import register_unseen
-from steps_topics import remove
+from .compare import compare, is_well, same
+from .sites import Finding, Refused, eventually, expect
+from .steps import step, when
+from .steps_clients import USERS, new_records, send, user_set
+from .steps_schemas import register_unseen
+from .steps_topics import remove
 
 
 def users_copy(w):
@@ -18,10 +19,8 @@ def users_copy(w):
 
 @step("sites", when(lambda w: w.topics and not w.copy and not w.lost, 1, 3), 6)
 def mirror(w, size):
-    w.copy = Site(w.folder, "west" if w.site.name == "east" else "east", size)
+    w.copy = w.new_site("west" if w.site.name == "east" else "east", size)
     w.kept = {}
-    w.copy.start(*w.copy.nodes)
-    w.copy.settle()
     w.copy.do("mirror", "create", w.site.name, "--source", w.site.bootstrap())
     users_copy(w)
 
@@ -32,20 +31,41 @@ def starts(site, name):
     return {p["partition"]: p["start"] for p in found}
 
 
+def compare_copy(w):
+    """A copy that has missed deleted records says so, and keeps its older ones. The operator
+    deletes it, so that it is copied anew."""
+    if any(topic.shortened for topic in w.topics.values()):
+        w.site.rest()
+        said = w.copy.complaint("mirror", "status", "-b", w.copy.bootstrap())
+        for name in sorted({*re.findall(r"add lost:([^:]+):", said)} & w.topics.keys()):
+            expect(w.topics[name].shortened, "records", said)
+            w.copy.ask("topic", "delete", name, "-y")
+    compare(w.copy, w.promises, is_copy=True)
+
+
 def prepare(w):
     """The operator waits until the copy has everything. Of a queue that is the start, so jobs that
-    were finished out of turn come again."""
-    compare(w.copy, w.promises, is_copy=True)
+    were finished out of turn come again. Returns the moment up to which it has."""
+    began_at = time.monotonic()
+    compare_copy(w)
     for name, topic in w.topics.items():
-        w.may_refuse(f"[lost:{name}:", topic.shortened)
         if topic.queue:
             eventually(lambda: same(w.copy, "jobs", starts(w.copy, name), starts(w.site, name)))
             first = eventually(lambda: starts(w.site, name))
             topic.queue.may_repeat |= {r.value for r in topic.records
                                        if r.offset is None or r.offset >= first[r.partition]}
+    return began_at
+
+
+def check_copy(w):
+    if w.copy:
+        compare_copy(w)
+        is_well(w.copy)
+        w.copy.do("mirror", "verify", w.site.name)
 
 
 def turn(w):
+    w.traffic.halt()
     w.site, w.copy = w.copy, w.site
     w.backup = w.saved = None
     for topic in w.topics.values():
@@ -69,14 +89,17 @@ def has_copy(w):
 
 @step("sites", when(has_copy), 3)
 def reverse(w):
-    prepare(w)
+    """No record is lost. But a consumer that still commits to the former site reads some again."""
+    began_at = prepare(w)
     w.site.ask("mirror", "reverse", w.copy.name, "--source", w.copy.bootstrap(), "-y")
     turn(w)
+    w.promises.forget_commits(began_at)
 
 
 @step("sites", when(has_copy), 0.5)
 def promote(w):
     """A move: the former site is switched off."""
+    w.traffic.finish()
     prepare(w)
     w.copy.ask("mirror", "promote", w.site.name, "-y")
     turn(w)
@@ -95,13 +118,15 @@ def take_over(w, lost_topics):
 @step("sites", when(has_copy, "even", "behind"))
 def fail_over(w, how):
     """If the copy is behind, the lost site has records that must never show again."""
-    prepare(w)
+    copied_at = prepare(w)
     if how == "behind":
         w.copy.end()
         for name, topic in w.topics.items():
             send(w.site, name, new_records(w, topic))
         register_unseen(w)
     w.site.end()
+    w.traffic.halt()
+    w.promises = w.promises.as_of(copied_at, tears=True)
     w.copy.start(*w.copy.nodes)
     w.copy.settle()
     take_over(w, w.topics)
@@ -114,6 +139,7 @@ def beside_a_copy(restore):
         if not w.copy:
             restore(w, *args)
             return
+        w.traffic.finish()
         prepare(w)
         better, promises, w.copy = w.copy, copy.deepcopy(w.promises), None
         try:
@@ -164,6 +190,9 @@ def fail_back(w):
         try:
             return str(w.copy.ask(*command, *["--accept", ",".join(named)] * bool(named)))
         except Refused as reason:
+            # Its mirror may come from a backup that is older than a restore of the other site.
+            if w.site.was_restored and w.copy.was_restored and "resume --cut" in str(reason):
+                w.copy.ask("mirror", "resume", w.site.name, "--cut", "-y")
             named.update(possible.intersection(re.findall(r"--accept (\S+)\.$", str(reason), re.M)))
             raise
     said = eventually(attempt)

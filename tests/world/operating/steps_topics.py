@@ -1,8 +1,11 @@
 """Topics, their settings and their tier."""
-from model import LOCAL, TIER, Topic
-from sites import eventually, expect, offers
-from steps import step, topics, when
-from steps_clients import await_begun, write
+import time
+
+from .compare import some
+from .promises import LOCAL, PARTITIONS_MAX, TIER, Topic
+from .sites import eventually, expect
+from .steps import step, topics, when
+from .steps_clients import await_begun, write
 
 NAMES = ("orders", "mails")
 COMPACT = {"cleanup.policy": "compact", "min.cleanable.dirty.ratio": "0.01"}
@@ -48,6 +51,7 @@ def delete(w, name):
         w.copy.partitions(name)
     for site in w.sites():
         remove(site, name)
+    w.traffic.halt(w.topics[name])
     w.give_up_objects(w.topics.pop(name))
 
 
@@ -55,11 +59,11 @@ def keep_deleted(site, time_ms):
     site.do("config", "set", "broker", "default", f"deleted.topic.retention.ms={time_ms}")
 
 
-@step("topics", lambda w: topics()(w) if offers("topic undelete") and not (w.copy or w.lost)
-      else [], 2, lingers=True)
+@step("topics", lambda w: [] if w.copy or w.lost else topics()(w), 2, lingers=True)
 def delete_by_mistake(w, name):
     keep_deleted(w.site, 86400000)
     remove(w.site, name)
+    w.traffic.halt(w.topics[name])
     keep_deleted(w.site, 0)
     w.kept[name] = w.topics.pop(name)
     w.kept[name].readers = set(w.promises.acls)
@@ -67,26 +71,42 @@ def delete_by_mistake(w, name):
 
 @step("topics", lambda w: [(name,) for name in w.kept], 3, lingers=True)
 def undelete(w, name):
-    w.may_refuse("change the ACLs", w.promises.acls - w.kept[name].readers)
-    w.site.ask("topic", "undelete", name, *["--replace"] * (name in w.topics))
+    if name in w.topics:
+        w.traffic.finish()
+    words = "topic", "undelete", name, *["--replace"] * (name in w.topics)
+    if gains := w.promises.acls - w.kept[name].readers:
+        said = w.site.complaint(*words, "-b", w.site.bootstrap())
+        expect(all(user in said for user in gains), "silence", f"{gains} could read, but: {said}")
+    w.site.ask(*words, *["--accept", "readers"] * bool(gains))
     if name in w.topics:
         w.give_up_objects(w.topics[name])
     w.topics[name] = w.kept.pop(name)
 
 
+def shorten(w, name):
+    """The operator has given up the oldest records. The cluster knows where that has ended."""
+    w.traffic.finish()
+    w.topics[name].begin_at([p["first_offset"] for p in w.site.partitions(name)])
+    w.topics[name].shortened = w.number()
+
+
 @step("topics", topics(lambda t: t.records and not t.compacted), 0.7, lingers=True)
 def empty(w, name):
+    topic, began_at = w.topics[name], time.monotonic()
     w.site.do("topic", "empty", name, "-y")
-    w.topics[name].records, w.topics[name].shortened = [], w.number()
-    w.give_up_objects(w.topics[name])
+    shorten(w, name)
+    left = [r.value for r in topic.records if r.sure_at < began_at]
+    expect(not left, "records", f"{name} was emptied, but has {some(left)}")
+    w.give_up_objects(topic)
 
 
-@step("topics", topics(lambda t: t.partitions < 3), 0.5)
+@step("topics", topics(lambda t: t.partitions < PARTITIONS_MAX), 0.5)
 def grow(w, name):
     topic = w.topics[name]
     w.site.ask("topic", "grow", name, topic.partitions + 1)
     topic.partitions += 1
     if topic.queue:
+        w.traffic.finish()
         await_begun(w, name)
 
 
@@ -123,9 +143,16 @@ def tier_off(w, name):
         eventually(lambda: expect(name not in w.site.stored(), "stuck", f"{name} keeps its tier"))
     if topic.thinned:
         w.site.rest()
-        starts = [p["first_offset"] for p in w.site.partitions(name)]
-        topic.records = [r for r in topic.records if r.offset >= starts[r.partition]]
-        topic.thinned, topic.shortened = False, w.number()
+        shorten(w, name)
+        topic.thinned = False
+
+
+@step("tier", when(lambda w: any(topic.tiered for topic in w.topics.values())), lingers=True)
+def fill_store(w):
+    disk = w.site.store_disk
+    capacity, disk.capacity_bytes = disk.capacity_bytes, disk.used_bytes
+    time.sleep(w.rng.uniform(1, 5))
+    disk.capacity_bytes = capacity
 
 
 @step("always", when(lambda w: True), 0)

@@ -1,8 +1,12 @@
 """What the users were promised. Plain data: a backup's promise is a copy of it."""
+import copy
 import dataclasses
+import math
+import time
 from dataclasses import field
 
 TIER, LOCAL = "remote.storage.enable", "local.retention.ms"
+PARTITIONS_MAX = 3
 
 
 @dataclasses.dataclass
@@ -10,9 +14,18 @@ class Record:
     partition: int
     key: str
     value: str  # no other record has it
-    write: int  # the number of the step that wrote it
-    atomic: bool  # that step was a transaction
-    offset: int | None = None  # known from the first read on
+    write: int  # the number of the write; a transaction is one
+    atomic: bool = False  # that write was a transaction
+    offset: int | None = None  # known from the acknowledgement or the first read on
+    sure_at: float = math.inf  # when it was acknowledged or read; until then it may be missing
+    committed_at: float = math.inf  # when the application's group had passed it
+
+    @property
+    def is_sure(self):
+        return self.sure_at < math.inf
+
+    def acknowledge(self):
+        self.sure_at = min(self.sure_at, time.monotonic())
 
 
 @dataclasses.dataclass
@@ -23,7 +36,7 @@ class Queue:
     may_repeat: set = field(default_factory=set)  # finished, but before a restore or a turn
 
 
-@dataclasses.dataclass
+@dataclasses.dataclass(eq=False)
 class Topic:
     number: int  # tells topics of one name apart
     settings: dict
@@ -49,10 +62,15 @@ class Topic:
         return {key: value for key, value in self.settings.items() if self.tiered or key != LOCAL}
 
     def needed(self):
-        """The records that no compaction may remove."""
-        if not self.compacted:
-            return self.records
-        return list({(r.partition, r.key): r for r in self.records}.values())
+        """The records that must be there, and that no compaction may remove."""
+        records = self.records
+        if self.compacted:
+            records = {(r.partition, r.key): r for r in records}.values()
+        return [r for r in records if r.is_sure]
+
+    def begin_at(self, starts):
+        self.records = [r for r in self.records
+                        if r.offset is None or r.offset >= starts[r.partition]]
 
     def jobs(self):
         return [r for r in self.needed() if r.value in self.queue.waiting]
@@ -89,6 +107,29 @@ class Promises:
     schemas: dict = field(default_factory=dict)  # versions, by subject and number
     levels: dict = field(default_factory=dict)  # of compatibility, by subject
 
+    def records(self):
+        return [r for topic in self.topics.values() for r in topic.records]
+
+    def forget_commits(self, after):
+        for r in self.records():
+            if r.committed_at > after:
+                r.committed_at = math.inf
+
+    def as_of(self, moment, tears=False):
+        """Returns a copy in which all that clients did after the moment may be missing. If it
+        `tears`, that also goes for a part of a transaction."""
+        promises = copy.deepcopy(self)
+        promises.forget_commits(moment)
+        for r in promises.records():
+            if r.sure_at > moment:
+                r.sure_at, r.atomic = math.inf, r.atomic and not tears
+        return promises
+
+    def drop_unsure(self):
+        """What a cluster at rest did not have must never show. A transaction may still end."""
+        for topic in self.topics.values():
+            topic.records = [r for r in topic.records if r.is_sure or r.atomic]
+
 
 @dataclasses.dataclass
 class Backup:
@@ -99,11 +140,13 @@ class Backup:
     needs_store: set = field(default_factory=set)  # numbers of topics that it has only in part
     given_up: set = field(default_factory=set)  # those whose objects the operator deleted since
     forked: bool = False  # the cluster was restored since, so the store has two histories
+    is_damaged: bool = False
 
 
 class World:
-    def __init__(self, folder):
-        self.folder = folder
+    def __init__(self, new_site):
+        self.new_site = new_site
+        self.rng = self.traffic = None  # of the present step
         self.promises = Promises()
         self.site = None  # takes the writes
         self.copy = None  # mirrors it
@@ -113,7 +156,7 @@ class World:
         self.backup = None  # of single nodes
         self.saved = None  # the last backup of the whole cluster
         self.kept = {}  # deleted topics that can come back, by name
-        self.written = {}  # every committed record, by its topic's number and its value
+        self.written = {}  # every record that may be committed, by its topic's number and its value
         self.schema_ids = {}  # every schema that any site has taken, by its subject and id
         self.counter = 0
 
@@ -134,6 +177,10 @@ class World:
     def number(self):
         self.counter += 1
         return self.counter
+
+    def note_sent(self, topic, records):
+        topic.add(records)
+        self.written.setdefault(topic.number, {}).update({r.value: r for r in records})
 
     def give_up_objects(self, topic):
         if self.backup:

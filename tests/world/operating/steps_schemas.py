@@ -1,9 +1,9 @@
 """The schema registry. Each schema is a new one, so no id may ever come twice."""
 import json
 
-from model import Version
-from sites import expect, offers
-from steps import step, when
+from .promises import Version
+from .sites import expect
+from .steps import step, when
 
 SUBJECTS = "orders-value", ":.shop:orders-value"
 
@@ -20,17 +20,16 @@ def new_schema(w, site, subject):
 
 def register_unseen(w):
     """For a site that is about to be lost."""
-    for subject in SUBJECTS if offers("schema list") else ():
+    for subject in SUBJECTS:
         new_schema(w, w.site, subject)
 
 
 def register_next(w):
     """It follows every step. So each restore loses ids, and each new site gives out some."""
-    if offers("schema list"):
-        register(w, SUBJECTS[0])
+    register(w, SUBJECTS[0])
 
 
-@step("schemas", when(lambda w: offers("schema list"), *SUBJECTS))
+@step("schemas", when(lambda w: True, *SUBJECTS))
 def register(w, subject):
     number, version = new_schema(w, w.site, subject)
     expect((subject, number) not in w.promises.schemas, "schemas", f"{subject} repeats {number}")
