@@ -95,6 +95,24 @@ def test_a_replica_that_cannot_be_mended_is_fetched_anew(make_cluster):
     assert read(cluster, topic, 1) == written
 
 
+def test_a_follower_does_not_copy_the_damaged_offset_of_a_recent_batch(make_cluster):
+    """Each batch fills an answer, so the follower cannot see that one reaches into the next."""
+    cluster = make_cluster(3)
+    topic = cluster.create_topic("shifted", 1, min_insync_replicas="2")
+    leader = cluster.leader(topic)
+    follower = next(n for n in cluster.ids() if n != leader)
+    cluster.stop(follower)
+    deliver(cluster.bootstrap(), topic, [{"value": os.urandom(700_000)} for _ in range(3)])
+    path = segment(cluster, leader, topic, 0)
+    good = content(path)
+    with open(path, "r+b") as f:
+        f.write((1).to_bytes(8, "big"))
+    cluster.start(follower)
+    copy = segment(cluster, follower, topic, 0)
+    assert until(lambda: (content(copy) or b"")[:8], what="the first batch") == good[:8]
+    until(lambda: content(copy) == content(path) == good, what="the segments as they were")
+
+
 def test_c05_what_rotted_while_a_node_was_down_is_never_served(make_cluster):
     """There is no other replica, so the damage stays. The records before it are still readable."""
     cluster = make_cluster(1)
