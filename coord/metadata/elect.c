@@ -1,4 +1,35 @@
-/* Elects leaders and keeps ISR and ELR. */
+/*
+ * Elects the leader of a partition, and keeps its ISR and ELR. elect.h has the order of the choice.
+ *
+ * Followers remove whatever their leader lacks. So one wrong election destroys acknowledged records
+ * on all replicas, while a partition without a leader only waits. This file therefore elects a
+ * replica only if it is known to have every committed record, unless an unclean election is allowed
+ * or asked for.
+ *
+ * The usual path. A command changes what is known of a broker: it is fenced, has restarted, or has
+ * lost a disk. Each node applies that command, and runs the same election on the same state. So no
+ * controller appoints a leader, and one that was replaced cannot do harm. A member of the ISR takes
+ * over without a look at any log, because the high watermark has waited for it. A new leader gets a
+ * new leader epoch, by which followers and the metadata refuse its predecessor.
+ *
+ * What can go wrong:
+ *
+ * - The ISR shrinks to one replica, and that one dies. The replicas that left below
+ *   min.insync.replicas have missed nothing that was committed. They stay in the ELR, and may lead.
+ * - All members crash, as in a power cut. Kafka takes a replica out of ISR and ELR after an unclean
+ *   stop, because it may have lost its page cache. Here it had synced all that it confirmed, so it
+ *   keeps its place.
+ * - But a disk can lose synced records without a sign, and the first replica that returns may be
+ *   that one. So a crashed member is unsure, and never leads on its membership alone. If no sure
+ *   one can lead, the replicas report their logs, and ../image/best_log.h says when enough are
+ *   known.
+ * - A follower crashes and returns while the leader goes on. The leader may still have its old
+ *   position, and would put it back into the ISR with records that it no longer has. So the leader
+ *   epoch is raised, and the leader forgets all positions.
+ * - An unclean election chooses a replica that lacks records. The others are then ahead of a
+ *   history that has been given up. So the ELR is emptied, or one of them could later bring those
+ *   records back in place of newer acknowledged ones.
+ */
 #include "coord/metadata/elect.h"
 
 #include "coord/image/best_log.h"
