@@ -104,8 +104,10 @@ static enum error_code truncate_diverging(struct partition *p, const struct fetc
     int64_t offset = epoch == answer->diverging_epoch
                          ? MIN(end_offset, answer->diverging_end_offset)
                          : end_offset;
+    /* All records on this disk are of later epochs, and none of them is the leader's. Those before
+     * them are in the store, so a tiered log keeps its place and its producers. */
     if (end_offset < 0)
-        offset = 0; /* all records here are of later epochs, and none of them is the leader's */
+        offset = partition_tier_has_records(p) ? log_start_offset(p->log) : 0;
     return follower_cut_back(p, CUT_DIVERGED, offset, now_ms, fx);
 }
 

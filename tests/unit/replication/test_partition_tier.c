@@ -72,6 +72,22 @@ LOG_TEST(a_log_with_another_history_starts_over)
     }
 }
 
+/* It has led in epoch 5 without a record, and all before that has left its disk. */
+LOG_TEST(a_follower_whose_only_epoch_is_unknown_stays_at_the_stores_end)
+{
+    struct partition *p = copy_with_gaps();
+    struct partition_state s = state_of(OTHER, END, 4);
+    struct partition_effects fx = {0};
+    struct fetched answer = {.leader_epoch = 6, .diverging_epoch = 4, .diverging_end_offset = END};
+    assert_int_equal(log_truncate_fully(partition_log(p), END), ERR_NONE);
+    assert_int_equal(log_begin_epoch(partition_log(p), 5), ERR_NONE);
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    assert_int_equal(partition_fetched(p, &answer, 1, &fx), ERR_NONE);
+    assert_int_equal(log_end_offset(partition_log(p)), END);
+    assert_int_equal(log_latest_epoch(partition_log(p), NULL), -1);
+    partition_free(p);
+}
+
 LOG_TEST(a_log_that_cannot_be_compared_is_kept_and_goes_offline)
 {
     struct partition *p = copy_with_gaps();
