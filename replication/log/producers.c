@@ -253,15 +253,20 @@ int64_t producer_last_offset_below(const struct producer *p, int64_t end_offset)
     return last->base_offset + sequences_behind(last->last_sequence, last->first_sequence);
 }
 
-/* A producer without a batch has one entry, too. */
+/* A producer without a batch has one entry, too. The newest entry has the time of the last use, not
+ * that of its batch. But a promoted mirror knows a producer's first batch by its time. So if that
+ * is the only batch, it has two entries. A reader that takes the last one loses nothing. */
 static int entries_count(const struct producer *p)
 {
-    return MAX(p->batches_count, 1);
+    const struct producer_batch *first = p->batches;
+    bool twice =
+        p->batches_count == 1 && first->first_sequence == 0 && first->timestamp < p->last_used_ms;
+    return MAX(p->batches_count, 1) + twice;
 }
 
 static void entry_encode(uint8_t *at, const struct producer *p, int index)
 {
-    const struct producer_batch *b = p->batches_count > 0 ? &p->batches[index] : NULL;
+    const struct producer_batch *b = index < p->batches_count ? &p->batches[index] : last_batch(p);
     bool newest = index == entries_count(p) - 1;
     int64_t delta = b ? sequences_behind(b->last_sequence, b->first_sequence) : 0;
     wire_store(at, (uint64_t)p->id, 8);
@@ -328,6 +333,8 @@ static void entry_decode(struct producers *ps, const uint8_t *at)
     int32_t delta = (int32_t)wire_load(at + 22, 4);
     if (last_sequence < 0 || last_offset < 0 || delta < 0 || delta > last_offset)
         return; /* the producer has no batch of its own yet */
+    if (p->batches_count == 1 && producer_last_offset(p) == last_offset)
+        return; /* the second entry of its first batch */
     add_batch(p, (struct producer_batch){.base_offset = last_offset - delta,
                                          .timestamp = p->last_used_ms,
                                          .first_sequence =

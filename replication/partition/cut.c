@@ -55,7 +55,7 @@
  *   who       the role that may make it
  *   records   what becomes of them, see enum cut_records
  *   isr       whether a follower may make it while its metadata has it in the ISR
- *   store     whether the log may end below the store's end afterwards; objects never change
+ *   store     whether the log may miss the store's end afterwards; objects never change
  *   own       whether it may remove what a promoted partition has written since its promotion
  *
  * If the row refuses, nothing is cut. A follower asks again, and leaves the ISR if it cannot go on.
@@ -142,6 +142,9 @@ const char *cut_refusal(const struct partition *p, const struct cut *cut)
         return "the replica is in the ISR";
     if (row->below_store == NEVER && end_after(cut) < partition_fixed_end(p))
         return "the store has later records";
+    if (row->below_store == NEVER && cut->empties && partition_tier_has_records(p) &&
+        cut->start_offset > partition_fixed_end(p))
+        return "the log would begin after the store's end";
     if (row->own_records == NEVER && removes && mirror_has_own_records(p))
         return "this cluster has written records since its promotion";
     return NULL;

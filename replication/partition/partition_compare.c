@@ -154,6 +154,11 @@ bool partition_compare_takes(struct partition *p, const struct fetched *answer, 
         p->compare.step = COMPARE_DONE;
         return false;
     }
+    /* The leader knows none of this log's epochs. Its own log may grow before the next fetch, which
+     * would then prove a position that was never compared. So this refusal counts. */
+    if (answer->error_code == ERR_OFFSET_OUT_OF_RANGE && p->compare.step == COMPARE_EPOCHS &&
+        log_end_offset(p->log) > MAX(answer->log_start_offset, p->tier.end_offset))
+        return false;
     if (answer->error_code != ERR_NONE) {
         if (partition_fetched_cuts(answer))
             skip_refused(p, answer);

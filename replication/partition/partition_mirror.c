@@ -112,7 +112,7 @@ static void need_cut(struct partition *p, enum mirror_need_kind kind, int64_t of
 {
     start_offset = start_offset >= 0 ? start_offset : log_start_offset(p->log);
     int64_t lowest = kind == NEED_ANEW ? start_offset : offset;
-    if (lowest < partition_fixed_end(p))
+    if (lowest < partition_fixed_end(p) || (kind == NEED_ANEW && partition_tier_has_records(p)))
         *need = (struct mirror_need){.kind = NEED_STORED, .offset = lowest};
     else
         *need = p->mirror.cut =
@@ -420,10 +420,14 @@ enum error_code partition_mirror_begin(struct partition *p, int64_t offset,
 int64_t partition_mirror_committed(const struct partition *p)
 {
     int64_t offset = p->high_watermark;
+    bool jumped = offset <= log_start_offset(p->log);
+    /* The cut that began this epoch may have emptied a follower that had compacted further. */
+    bool unproved = p->config.log.compact_enabled && offset <= p->epoch_start_offset;
     /* Any new leader goes on at the store's end at least, which is 0 without a store. */
-    if (!copies(p) || offset > log_start_offset(p->log) || offset <= p->tier.end_offset)
+    if (!copies(p) || !(jumped || unproved) || offset <= p->tier.end_offset)
         return offset;
-    bool all = partition_is_under_min_isr(p); /* a replica outside the ISR may be elected */
+    /* A replica outside the ISR may be elected. */
+    bool all = jumped && partition_is_under_min_isr(p);
     FOR_EACH (f, p->followers, p->state.replicas_count)
         if (f->node_id != p->node_id && f->end_offset < offset &&
             (all || isr_maximal_has(p, f->node_id)))

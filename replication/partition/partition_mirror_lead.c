@@ -86,6 +86,26 @@ static bool has_batch_before(struct log *log, const struct batch_header *next)
             batch_last_sequence(&h) == next->base_sequence - 1);
 }
 
+/* Returns 1 at the first batch after a gap, or with fewer records than offsets. */
+static int find_thinned(void *arg, const struct log_found *found)
+{
+    const struct batch_header *h = &found->header;
+    int64_t *next_offset = arg;
+    bool thinned =
+        h->base_offset > *next_offset || (h->records_count <= h->last_offset_delta &&
+                                          !(mirror_is_filler(h) && h->base_timestamp >= 0));
+    *next_offset = batch_next_offset(h);
+    return thinned;
+}
+
+/* Whether another replica had compacted what this one has copied and not compacted yet. The log
+ * does not tell which later records that other one went by. */
+static bool has_copied_compacted(const struct partition *p)
+{
+    int64_t from = MAX(log_cleaned_offset(p->log), log_start_offset(p->log));
+    return p->config.log.compact_enabled && log_each_header(p->log, from, find_thinned, &from) != 0;
+}
+
 /* Compaction may have removed older values in favor of records that are cut, or whose commit is
  * cut. And of a producer's batches it keeps only the last one for its sequence number. A log that
  * follows gets all that again, from start_offset on. */
@@ -98,9 +118,10 @@ static enum error_code cut_or_empty(struct partition *p, struct cut cut, int64_t
     if (whole && cleaned > log_start_offset(p->log))
         whole = log_each_header(p->log, cut.offset, note_first_batch, &first) == 0;
     enum error_code err = cut_off(p, cut, event, fx);
-    whole = whole && producers_first_open(log_producers(p->log)) >= cleaned;
+    whole = whole && err == ERR_NONE && producers_first_open(log_producers(p->log)) >= cleaned &&
+            !has_copied_compacted(p);
     FOR_EACH (h, first.list.items, (ptrdiff_t)first.list.count)
-        whole = whole && err == ERR_NONE && has_batch_before(p->log, h);
+        whole = whole && has_batch_before(p->log, h);
     map_deinit(&first.seen);
     vec_deinit(&first.list);
     if (err != ERR_NONE || whole || !partition_is_mirrored(p) || log_size_bytes(p->log) == 0)
@@ -109,16 +130,18 @@ static enum error_code cut_or_empty(struct partition *p, struct cut cut, int64_t
 }
 
 /* What a crash leaves of a compacted log may lack values, and has nothing more to cut. So it counts
- * as an unfinished copy meanwhile, which a follower begins anew (partition_purges.h). */
+ * as an unfinished copy meanwhile, which a follower begins anew (partition_purges.h). If it ends up
+ * empty, it stays one: the source may have purged tombstones for what other replicas have kept. */
 static enum error_code cut_at(struct partition *p, struct cut cut, int64_t start_offset,
                               const char *event, struct partition_effects *fx)
 {
     int64_t purged = log_purges(p->log).end_offset;
-    bool notes = partition_is_mirrored(p) && log_cleaned_offset(p->log) > 0 && purged <= cut.offset;
+    bool compacts = p->config.log.compact_enabled || log_cleaned_offset(p->log) > 0;
+    bool notes = partition_is_mirrored(p) && compacts && purged <= cut.offset;
     enum error_code err = notes ? purges_store(p, cut.offset + 1) : ERR_NONE;
     if (err == ERR_NONE)
         err = cut_or_empty(p, cut, start_offset, event, fx);
-    return err == ERR_NONE && notes ? purges_store(p, purged) : err;
+    return err == ERR_NONE && notes && log_size_bytes(p->log) > 0 ? purges_store(p, purged) : err;
 }
 
 static enum error_code cut_after_end(struct partition *p, int64_t offset,
@@ -192,7 +215,6 @@ static enum error_code cut_as_needed(struct partition *p, struct partition_effec
         int rc = log_purges_note(p->log, n->offset);
         if (rc != 0)
             return log_disk_error(p->log, "note purged records", rc);
-        p->mirror.purged_offset = n->offset;
         return anew(p, CUT_SOURCE_PURGED, n->end_offset, fx);
     }
     /* If the lost range is still noted, the epoch began for another reason. The metadata would not
@@ -236,6 +258,7 @@ enum error_code mirror_before_leading(struct partition *p, struct partition_effe
     if (err != ERR_NONE)
         return err;
     p->mirror.cut.kind = NEED_NOTHING;
+    p->mirror.purged_offset = log_size_bytes(p->log) == 0 ? log_purges(p->log).end_offset : 0;
     p->mirror.own_offset = promoted ? own_offset(p) : -1;
     if (mirrored && p->mirror.current_ms == 0)
         p->mirror.current_ms = MIN(newest_ms(p), p->state.mirror.wall_ms);
@@ -318,6 +341,21 @@ static bool is_in_log(struct log *log, const struct batch_header *h, int64_t off
            found.base_offset == offset && found.base_timestamp == h->base_timestamp;
 }
 
+/* The producers' state has the newest time of a batch, also if only the store has that batch, or
+ * compaction has changed its header. That time is one of its records', and so tells it from a batch
+ * that another producer made later. With LogAppendTime the batch's times reach from its making
+ * until now, which tells less. So its header decides then, if the log has that. */
+static bool has_its_time(const struct log *log, const struct batch_header *h, int64_t offset)
+{
+    const struct producer *of = map_find(&log_producers(log)->by_id, MAP_KEY(h->producer_id));
+    if (batch_is_log_append_time(h) && offset >= log_first_base_offset(log))
+        return false;
+    FOR_EACH (known, of->batches, of->batches_count)
+        if (known->base_offset == offset)
+            return known->timestamp >= h->base_timestamp && known->timestamp <= h->max_timestamp;
+    return false;
+}
+
 /* A producer's first batch for a partition has sequence number 0. One that has moved here from the
  * source goes on with its numbers, or repeats a batch that is in the log. */
 bool mirror_is_other_producer(struct partition *p, const struct batch_header *h,
@@ -328,7 +366,8 @@ bool mirror_is_other_producer(struct partition *p, const struct batch_header *h,
         MUTANT(MUTANT_MIRROR_TRUSTS_STATE))
         return false;
     if (check == PRODUCER_DUPLICATE)
-        return duplicate_offset < own && !is_in_log(p->log, h, duplicate_offset);
+        return duplicate_offset < own && !has_its_time(p->log, h, duplicate_offset) &&
+               !is_in_log(p->log, h, duplicate_offset);
     return log_producer_last_offset(p->log, h->producer_id) < own &&
            log_txn_marker(p->log, h->producer_id) < own;
 }

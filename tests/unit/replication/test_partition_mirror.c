@@ -2,6 +2,7 @@
 #include "tests/unit/replication/fail_once.h"
 
 #include "replication/log/log_purges.h"
+#include "replication/log/log_tail.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_mirror.h"
 #include "replication/partition/partition_purges.h"
@@ -92,8 +93,7 @@ static enum mirror_need_kind source_answers(struct partition *p, struct slice re
 }
 
 /* Two records of a producer; -1: of none. */
-static void source_sends(struct partition *p, int64_t offset, int64_t id, int32_t sequence,
-                         bool transactional)
+static struct buffer batch_of(int64_t id, int32_t sequence, bool transactional, int64_t time_ms)
 {
     struct batch_builder b;
     struct buffer batch = {0};
@@ -103,11 +103,18 @@ static void source_sends(struct partition *p, int64_t offset, int64_t id, int32_
     b.header.producer_epoch = id >= 0 ? 0 : -1;
     b.header.base_sequence = id >= 0 ? sequence : -1;
     for (int i = 0; i < 2; i++)
-        batch_builder_append(&b, 1, SLICE_NULL, SLICE("v"), SLICE_NULL, 0);
+        batch_builder_append(&b, time_ms, SLICE_NULL, SLICE("v"), SLICE_NULL, 0);
     assert_int_equal(batch_builder_finish(&b, CODEC_NONE, 0, &batch), 0);
-    batch_set_offset_and_epoch(batch.data, offset, 0);
-    assert_int_equal(log_append_as_follower(p->log, buffer_slice(&batch), 1), ERR_NONE);
     batch_builder_deinit(&b);
+    return batch;
+}
+
+static void source_sends(struct partition *p, int64_t offset, int64_t id, int32_t sequence,
+                         bool transactional)
+{
+    struct buffer batch = batch_of(id, sequence, transactional, 1);
+    batch_set_offset_and_epoch(batch.data, offset, 0);
+    assert_int_equal(log_append_as_follower(p->log, buffer_slice(&batch), 5), ERR_NONE);
     buffer_deinit(&batch);
 }
 
@@ -289,6 +296,21 @@ LOG_TEST(a_stale_follower_empties_its_log_before_it_tells_a_position)
     assert_int_equal(pair_converges(pair, 1), 0);
 }
 
+/* The leader may have copied more when the next fetch comes, and would then take its position. */
+LOG_TEST(a_follower_believes_a_leader_that_knows_none_of_its_epochs)
+{
+    struct pair pair = pair_open(0, 8, 0);
+    struct partition_effects fx = {0};
+    struct fetched answer = {.error_code = ERR_OFFSET_OUT_OF_RANGE,
+                             .leader_epoch = partition_leader_epoch(pair.leader),
+                             .diverging_epoch = -1};
+    assert_int_equal(partition_apply(pair.follower, &pair.leader->state, 1, &fx), ERR_NONE);
+    assert_int_equal(partition_fetched(pair.follower, &answer, 1, &fx), ERR_NONE);
+    assert_int_equal(log_end_offset(pair.follower->log), 0);
+    source_sends(pair.leader, 0, -1, 0, false);
+    assert_int_equal(pair_converges(pair, 1), 0);
+}
+
 /* A follower of an older release fetches from its end at once, and may send that fetch twice. */
 LOG_TEST(a_follower_that_was_told_to_cut_proves_nothing_by_the_same_fetch)
 {
@@ -346,6 +368,103 @@ LOG_TEST(a_cut_that_takes_a_producers_last_sequence_empties_a_compacted_log)
         assert_int_equal(log_delete(partition_take_log(p)), 0);
         partition_free(p);
     }
+}
+
+/* It has copied the gap at offset 2 from a replica that may have gone by the records at 6. */
+static struct partition *compacted_leader_fails_back(bool with_gap)
+{
+    struct partition *p = leader_open(3);
+    p->config.log.compact_enabled = true;
+    for (int offset = 0; offset < 8; offset += offset == 0 && with_gap ? 4 : 2)
+        source_sends(p, offset, -1, 0, false);
+    p->high_watermark = 8;
+    lead(p, 3, FAILS_BACK);
+    return p;
+}
+
+LOG_TEST(a_cut_empties_a_log_that_another_replica_had_compacted)
+{
+    struct partition *p = compacted_leader_fails_back(true);
+    assert_int_equal(log_end_offset(p->log), 0);
+    partition_free(p);
+}
+
+/* The source may have purged the tombstones of values that they have. */
+LOG_TEST(followers_begin_anew_with_a_leader_that_a_cut_has_emptied)
+{
+    struct partition *p = leader_with_transactions();
+    struct mirror_position at;
+    source_sends(p, 6, -1, 0, false);
+    assert_int_equal(log_restore(p->log, 0, 8), ERR_NONE);
+    assert_int_equal(purges_store(p, 0), ERR_NONE);
+    lead(p, 2, FAILS_BACK);
+    assert_true(purges_of_refusal(p).end_offset > FAILS_BACK.end_offset);
+    assert_false(partition_mirror_position(p, &at));
+    follower_reaches(p, 2, 0);
+    assert_true(partition_mirror_position(p, &at));
+    partition_free(p);
+}
+
+LOG_TEST(a_promotion_waits_for_a_follower_that_the_cut_may_have_emptied)
+{
+    struct partition *p = compacted_leader_fails_back(false);
+    follower_reaches(p, 2, 6);
+    follower_reaches(p, 3, 0);
+    assert_int_equal(partition_mirror_committed(p), -1);
+    follower_reaches(p, 3, 6);
+    assert_int_equal(partition_mirror_committed(p), 6);
+    partition_free(p);
+}
+
+/* A new copy would begin after the store's end, and the store would keep its stale values. */
+LOG_TEST(a_stale_copy_with_records_in_its_store_stops)
+{
+    struct partition *p = leader_with_transactions();
+    struct buffer batch = batch_of(-1, 0, false, 1);
+    struct mirror_position at;
+    struct mirror_need need;
+    p->config.log.compact_enabled = true;
+    p->config.log.delete_retention_ms = 10;
+    p->tier.end_offset = 4;
+    batch_set_offset_and_epoch(batch.data, 8, 0);
+    struct fetched answer = {.records = buffer_slice(&batch),
+                             .high_watermark = 10,
+                             .log_start_offset = 6,
+                             .diverging_epoch = -1};
+    assert_true(partition_mirror_position(p, &at));
+    assert_int_equal(partition_mirrored(p, at, &answer, 100, &need, &(struct partition_effects){0}),
+                     ERR_NONE);
+    assert_int_equal(need.kind, NEED_STORED);
+    buffer_deinit(&batch);
+    partition_free(p);
+}
+
+static bool is_duplicate(struct partition *p, int64_t time_ms)
+{
+    struct buffer batch = batch_of(1, 0, false, time_ms);
+    struct partition_append_result result;
+    struct batch_header h;
+    assert_int_equal(batch_header_decode(buffer_slice(&batch), &h), 0);
+    assert_int_equal(partition_append(p, batch.data, batch.size, &h, 1, time_ms, &result,
+                                      &(struct partition_effects){0}),
+                     ERR_NONE);
+    buffer_deinit(&batch);
+    return result.duplicate;
+}
+
+/* The log has only a snapshot of the producers, like a replica that has copied the tail. */
+LOG_TEST(a_promoted_leader_knows_a_first_batch_that_only_the_store_has)
+{
+    struct partition *p = leader_open(3);
+    struct buffer producers = {0};
+    source_sends(p, 0, 1, 0, false);
+    log_tail_producers(p->log, 2, &producers);
+    assert_int_equal(log_tail_begin(p->log, 2, buffer_slice(&producers), 9), ERR_NONE);
+    lead(p, 3, (struct partition_mirroring){.own_epoch = 2, .end_offset = 2});
+    assert_true(is_duplicate(p, 1));
+    assert_false(is_duplicate(p, 10)); /* another producer with that id */
+    buffer_deinit(&producers);
+    partition_free(p);
 }
 
 LOG_TEST(own_records_in_a_lost_range_stay)
