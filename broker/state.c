@@ -50,10 +50,12 @@ STATE("files being replaced or deleted: `LOG/*.deleted` `LOG/*.cleaned` `LOG/*.t
       MIRROR("not copied"))
 STATE("the journal: `.millrace-journal` `LOG/*.journaled`",
       DELETED_TOPIC("its batches **stay** until they are overwritten, and are never replayed"),
-      BACKUP("its batches go into the copied logs"), RESTORE("begins empty"), MIRROR("not copied"))
+      BACKUP("not copied, but both kinds of backup have its acknowledged records"),
+      RESTORE("begins empty"), MIRROR("not copied"))
 STATE("checkpoints of a log folder: `*-checkpoint` `.millrace-checkpoint-ids`",
-      DELETED_TOPIC("its lines go"), BACKUP("notes how far each log is compacted"),
-      RESTORE("that is restored, the rest is rebuilt"), MIRROR("not copied"))
+      DELETED_TOPIC("its lines are removed"),
+      BACKUP("not copied; a node's backup notes how far each log is compacted"),
+      RESTORE("rebuilt; that note is restored"), MIRROR("not copied"))
 STATE("records that were set aside: `*-stray/*`", DELETED_TOPIC("deleted"), BACKUP("not copied"),
       RESTORE("**lost**"), MIRROR("not copied"))
 STATE("a folder's identity and marks: `meta.properties` `.kafka_cleanshutdown` `.lock` "

@@ -451,7 +451,7 @@ const struct cli_command COMMAND_TABLE[] = {
      "Run it again on the same folder to add a node or to renew. See docs/security.md.",
      run_secrets, ON_NODE},
 
-    HEADING("Work with any Kafka cluster (add -b HOST:PORT or --profile NAME):"),
+    HEADING("Work with a cluster (add -b HOST:PORT or --profile NAME); most also work with Kafka:"),
     {"produce", NULL, "TOPIC [FILE ...]", 1, MANY, PRODUCE,
      "Sends lines, files, or the output of consume --json.", run_produce, CONNECTED},
     {"consume", NULL, "TOPIC ...", 1, MANY, CONSUME, "Prints records.", run_consume, CONNECTED},
@@ -488,7 +488,7 @@ const struct cli_command COMMAND_TABLE[] = {
      "Lists subjects, or those with TEXT in the name.", run_schema_list, LOCAL},
     {"schema", "get", "[SUBJECT]", 0, 1, SCHEMA_GET, "Prints a schema.", run_schema_get, LOCAL},
     {"schema", "register", "SUBJECT FILE", 2, 2, SCHEMA_CHECK + 1,
-     "Adds a version, unless the subject has it.\nSee docs/decoding.md.", run_schema_register,
+     "Adds a version, unless the subject has it.\nSee docs/schemas.md.", run_schema_register,
      LOCAL},
     {"schema", "check", "SUBJECT FILE", 2, 2, SCHEMA_CHECK,
      "Tests whether a schema is compatible.\nThe status is 1 if it is not.", run_schema_check,
@@ -662,7 +662,7 @@ const struct cli_command COMMAND_TABLE[] = {
     {"why", "drain", "BROKER", 1, 1, NULL, "Explains why its drain has not finished.", run_why,
      CONNECTED},
 
-    HEADING("Move here from another cluster (see docs/moving.md), back up, and restore:"),
+    HEADING("Move here from another cluster (see docs/migration.md), back up, and restore:"),
     {"mirror", "check", "[MIRROR]", 0, 1, MIRROR_CREATE,
      "Says what a mirror would copy, and what is in the way.\n"
      "Passwords and keys for the source are in MIRROR.properties in each node's mirror.config.dir.",
@@ -715,7 +715,7 @@ const struct cli_command COMMAND_TABLE[] = {
      "Reads a whole backup, and lists what is damaged.", run_backup_verify, ON_NODE},
     {"backup", NULL, "FILE.properties FOLDER", 2, 2, BACKUP,
      "Copies a node's records and the metadata to a new folder.\n"
-     "The node may be running. See docs/node-backups.md.",
+     "The node may be running. See docs/backup.md.",
      run_backup, ON_NODE},
     {"restore", NULL, "FILE.properties FOLDER|URL", 2, 2, RESTORE,
      "Fills a node's empty folders from a backup, or from the store.\n"

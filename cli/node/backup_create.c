@@ -494,8 +494,7 @@ int run_backup_create(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE)
         status = lasting_check(a->words.items[0]);
     if (status == STATUS_DONE && channel_version(c->first, API_COPY_METADATA, 0) < 0)
-        status =
-            say(STATUS_REFUSED, "the broker is not Millrace, or too old. See docs/node-backups.md");
+        status = say(STATUS_REFUSED, "the broker is not Millrace, or too old. See docs/backup.md");
     if (status == STATUS_DONE)
         status = cluster_metadata(c, NULL, 0, &m);
     if (status == STATUS_DONE && stored_open_url(&k.saving.stored, &config, a->words.items[0]) != 0)

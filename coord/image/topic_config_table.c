@@ -63,7 +63,7 @@ const struct topic_config topic_configs[] = {
      "log.cleaner.max.compaction.lag.ms", 1, I64_MAX, NULL,
      "Longest time that a record may wait for compaction.", false},
     {"max.decompressed.message.bytes", CONFIG_INT, "2147483639", "max.decompressed.message.bytes",
-     1, 2147483639, NULL, "Largest size of a batch once it is decompressed.", false},
+     1, 2147483639, NULL, "Largest size of one record in a compressed batch.", false},
     {"max.message.bytes", CONFIG_INT, "1048588", "message.max.bytes", 0, I32_MAX, NULL,
      "Largest size of a batch, as it is sent.", false},
     {"message.timestamp.after.max.ms", CONFIG_LONG, "3600000", "log.message.timestamp.after.max.ms",

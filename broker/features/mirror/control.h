@@ -2,9 +2,10 @@
  * Moves a cluster here: everything of a mirror but the copy of its records
  * (broker/features/mirror/records).
  *
- * Each mirror has two threads on each node. One copies the offsets of the groups that the node
- * coordinates. The other works only on the active controller: it copies topics, settings, ACLs and
- * quotas, and drives promotions. Without a mirror there is no thread.
+ * Each mirror has three threads on each node. One copies the offsets of the groups that the node
+ * coordinates. The second works only on the active controller: it copies topics, settings, ACLs and
+ * quotas, and drives promotions. The third copies schemas, on the node that coordinates slot 0.
+ * Without a mirror there is no thread.
  */
 #pragma once
 

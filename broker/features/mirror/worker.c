@@ -166,7 +166,8 @@ static void forgotten_keep(struct mirror_workers *c, const struct mirror_progres
         map_put(&now, MAP_KEY(it->topic_id), (void *)(uintptr_t)it->records);
         if (map_find(&c->forgotten, MAP_KEY(it->topic_id)) == NULL)
             LOG_ERROR("a producer still writes to the source of a promoted topic",
-                      "mirror=%s topic=" SLICE_FMT " records=%lld manual=docs/moving.md", c->name,
+                      "mirror=%s topic=" SLICE_FMT " records=%lld manual=docs/migration.md",
+                      c->name,
                       SLICE_ARG(image_find_topic_by_id(c->topics.task.img, it->topic_id)->name),
                       (long long)it->records);
     }

@@ -1,4 +1,4 @@
-/* A registry over HTTP, by the settings of Confluent's clients. docs/decoding.md lists them. */
+/* A registry over HTTP, by the settings of Confluent's clients. docs/schemas.md lists them. */
 #pragma once
 
 #include <stdatomic.h>
