@@ -33,13 +33,17 @@ static bool is_whole(const struct partition *p)
     return log_start_offset(p->log) <= p->tier.start_offset;
 }
 
+static bool would_mix(const struct partition *p)
+{
+    return partition_tier_compaction(p).first_epoch != p->state.leader_epoch &&
+           log_purges(p->log).end_offset > p->tier.end_offset && !MUTANT(MUTANT_TIER_COPIES_MIXED);
+}
+
+/* A later leader may have a shorter log, so that the head would wait for new records. */
 bool first_copy_is_broken(const struct partition *p)
 {
-    if (!partition_tier_is_first_copy(p))
-        return false;
-    return !is_whole(p) || (partition_tier_compaction(p).first_epoch != p->state.leader_epoch &&
-                            log_purges(p->log).end_offset > p->tier.end_offset &&
-                            !MUTANT(MUTANT_TIER_COPIES_MIXED));
+    return partition_tier_is_first_copy(p) &&
+           (!is_whole(p) || would_mix(p) || log_end_offset(p->log) <= p->tier.end_offset);
 }
 
 int first_copy_mend(struct job *job)
@@ -47,7 +51,7 @@ int first_copy_mend(struct job *job)
     mutex_lock(&job->r->lock);
     const struct partition *p = job_partition(job);
     bool broken = p != NULL && p->tier.version == job->head.version && first_copy_is_broken(p);
-    bool anew = broken && is_whole(p);
+    bool anew = broken && is_whole(p) && would_mix(p);
     mutex_unlock(&job->r->lock);
     if (!broken)
         return 0;
