@@ -1,6 +1,6 @@
 /*
  * An object store, as the tier sees it: a table of four calls. broker/features/tier/store/ has the
- * real ones, and tests/sim/tier has one with faults.
+ * real ones, and tests/sim/partition has one with faults.
  *
  * A call may begin on any thread, also under a lock: it only enqueues. Its done() runs exactly
  * once, later, on a BACKGROUND thread that may wait for a disk. Until then the call and all that it

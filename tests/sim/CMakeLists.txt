@@ -66,12 +66,6 @@ target_compile_definitions(sim_groups PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_groups PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_groups generated)
 
-add_executable(sim_compaction cli.c journal.c disk.c compaction/run.c compaction/node.c
-               compaction/check.c)
-target_compile_definitions(sim_compaction PRIVATE MILLRACE_MUTANTS)
-target_link_libraries(sim_compaction PRIVATE sim_mutable mr_proto)
-add_dependencies(sim_compaction generated)
-
 add_executable(sim_flush cli.c journal.c disk.c flush/run.c flush/threads.c)
 target_compile_definitions(sim_flush PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_flush PRIVATE sim_mutable mr_proto)
@@ -93,18 +87,14 @@ target_compile_definitions(sim_homes PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_homes PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_homes generated)
 
-add_executable(sim_tier cli.c journal.c disk.c tier/run.c tier/node.c tier/store.c tier/check.c
-               tier/keys.c)
-target_compile_definitions(sim_tier PRIVATE MILLRACE_MUTANTS)
-target_link_libraries(sim_tier PRIVATE sim_mutable mr_proto)
-add_dependencies(sim_tier generated)
-
-add_executable(sim_mirror cli.c journal.c disk.c mirror/run.c mirror/cluster.c mirror/fetch.c
-               mirror/check.c mirror/tier.c ${CMAKE_SOURCE_DIR}/broker/core/cluster/mirroring.c
+add_executable(sim_partition cli.c journal.c disk.c partition/run.c partition/cluster.c
+               partition/fetch.c partition/history.c partition/check.c partition/compaction.c
+               partition/tier.c partition/store.c partition/mirror.c
+               ${CMAKE_SOURCE_DIR}/broker/core/cluster/mirroring.c
                ${CMAKE_SOURCE_DIR}/broker/features/mirror/task/bounds.c)
-target_compile_definitions(sim_mirror PRIVATE MILLRACE_MUTANTS)
-target_link_libraries(sim_mirror PRIVATE sim_mutable mr_proto)
-add_dependencies(sim_mirror generated)
+target_compile_definitions(sim_partition PRIVATE MILLRACE_MUTANTS)
+target_link_libraries(sim_partition PRIVATE sim_mutable mr_proto)
+add_dependencies(sim_partition generated)
 
 add_executable(sim_sites cli.c journal.c sites/run.c
                ${CMAKE_SOURCE_DIR}/broker/features/mirror/task/pair.c)
@@ -119,11 +109,15 @@ if(ASAN OR TSAN)
 else()
   set(SIM_SEEDS 300)
 endif()
-foreach(program sim sim_txn sim_quorum sim_groups sim_compaction sim_mirror sim_shares sim_homes
-                sim_tier sim_flush sim_sites)
+foreach(program sim sim_txn sim_quorum sim_groups sim_shares sim_homes sim_flush sim_sites)
   add_test(NAME ${program}_seeds COMMAND ${program} --seeds 1 ${SIM_SEEDS})
   set_tests_properties(${program}_seeds PROPERTIES LABELS sim TIMEOUT 600)
 endforeach()
+
+# Three times as many, because each seed draws only some of compaction, a tier and a mirror.
+math(EXPR PARTITION_SEEDS "3 * ${SIM_SEEDS}")
+add_test(NAME sim_partition_seeds COMMAND sim_partition --seeds 1 ${PARTITION_SEEDS})
+set_tests_properties(sim_partition_seeds PROPERTIES LABELS sim TIMEOUT 600)
 
 # 26 kinds of files, 5 damages, 2 ways to stop and 6 orders of return. Later seeds repeat them with
 # other nodes, files and bits.
@@ -149,27 +143,9 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_txn 1797510919494              no empty replica is in the ISR
 #   sim_txn 1798140619502              an offline replica keeps other disks from being harmed
 #   sim_txn 1798141313179              a batch that waited for the metadata finds a failed disk
-#   sim_tier 1798507446910             a torn snapshot is all that knows an idle producer
-#   sim_tier 1798521129185             an intact page is read wrongly twice, and is replaced
-#   sim_tier 1798547838309             the store ends in a gap of a replica's compacted log
-#   sim_tier 1798560904266             a first copy waits for an open transaction
-#   sim_tier 1798560917811             a replaced leader commits a marker, and compacts
+#   sim_partition 2372                 a later leader ends before the end of a first copy
 #   sim_flush 1798547838054            a full disk tears the journal's header
 #   sim_flush 1798547838539            a truncation syncs a file whose flush has just failed
-#   sim_mirror 1798547838336           an empty leader has a start that no follower has
-#   sim_mirror 1798547838509           more transactions are open than offsets are lost
-#   sim_mirror 1798547842455           a failover comes before a lost range is filled
-#   sim_mirror 1798547844488           the source knows no epoch as old as the mirror's
-#   sim_mirror 1798560001369           a follower has missed a lost range
-#   sim_mirror 1798560001370           a log ends with fillers
-#   sim_mirror 1798560002605           a crash follows the start of a new copy
-#   sim_mirror 1798560000127           a producer's last batch is lost after a compaction
-#   sim_mirror 1798560001196           an emptied follower leads before it has got a record
-#   sim_mirror 1798560003990           a sealed source compacts while a marker is not committed
-#   sim_mirror 1798560005316           a crash follows a cut into compacted records
-#   sim_mirror 1798570006712           an epoch without records is followed by a gap
-#   sim_mirror 1798560002509           a failback reopens a transaction that the source never had
-#   sim_mirror 1798580004655           a failback cuts the only batch that is left of a producer
 #   sim_quorum 100086                  a node is sent entries that it has only in its snapshot
 #   sim_quorum 100187                  a message ends before the commit index
 #   sim_quorum 1797508981292           a refusal comes after the follower has the entries
@@ -178,14 +154,8 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-1797509775501
              sim_txn-1797510919494 sim_txn-1798140619502 sim_txn-1798141313179 sim_quorum-100086
              sim_quorum-100187 sim_quorum-1797508981292 sim_quorum-1798143568346
-             sim_quorum-1810000002676 sim_tier-1798507446910 sim_tier-1798521129185
-             sim_tier-1798547838309 sim_tier-1798560904266 sim_tier-1798560917811
-             sim_flush-1798547838054 sim_flush-1798547838539
-             sim_mirror-1798547838336 sim_mirror-1798547838509 sim_mirror-1798547842455
-             sim_mirror-1798547844488 sim_mirror-1798560001369 sim_mirror-1798560001370
-             sim_mirror-1798560002605 sim_mirror-1798560000127 sim_mirror-1798560001196
-             sim_mirror-1798560003990 sim_mirror-1798560005316 sim_mirror-1798570006712
-             sim_mirror-1798560002509 sim_mirror-1798580004655)
+             sim_quorum-1810000002676 sim_flush-1798547838054 sim_flush-1798547838539
+             sim_partition-2372)
   string(REPLACE "-" ";" both ${pair})
   list(GET both 0 program)
   list(GET both 1 seed)
@@ -210,11 +180,15 @@ function(finds_mutants program)
     list(GET both 0 mutant)
     list(GET both 1 seed)
     set(first 1)
+    set(count 1000)
+    if(program STREQUAL sim_partition)
+      set(count 30000) # a mutant needs the seeds that draw its part
+    endif()
     if(program STREQUAL sim AND mutant GREATER_EQUAL 200)
       set(first 4500) # some need repeated answers that come late
     endif()
     add_test(NAME sim_finds_mutant_${mutant}
-             COMMAND ${program} --mutant ${mutant} --try ${seed} --seeds ${first} 1000)
+             COMMAND ${program} --mutant ${mutant} --try ${seed} --seeds ${first} ${count})
     set_tests_properties(sim_finds_mutant_${mutant} PROPERTIES LABELS sim TIMEOUT 300)
   endforeach()
 endfunction()
@@ -225,10 +199,13 @@ finds_mutants(sim 1-4 2-5 3-321 4-221 5-46 6-73 7-8 8-364 10-1 11-1 13-1 15-45 1
 finds_mutants(sim_flush 210-1 211-10 212-2 213-115)
 finds_mutants(sim_files 41-53 43-53 50-61 56-151 97-133)
 finds_mutants(sim_txn 12-2 19-532 39-1 44-1 60-6 61-8 70-74)
-finds_mutants(sim_compaction 80-1 81-45 82-128 83-2474 84-158)
-finds_mutants(sim_tier 140-1 141-1 142-1 143-1 144-32 145-67 146-28 147-1 148-1 149-9
-              170-3 171-117)
-finds_mutants(sim_mirror 100-1 101-1 102-1 103-1 104-28 105-1 106-1 108-225 109-1 110-2)
+finds_mutants(sim_partition 80-19 81-267 82-1378 83-234 84-44 100-4 101-2 102-4 103-2 104-6 105-4
+              106-8 107-8 108-106 109-2 110-31 140-1 141-1 142-1 143-1 144-62 145-12 146-12 147-12
+              148-1 149-65 170-7 171-5272)
+# Few plans can find these, so the search leaves out the other seeds.
+set_tests_properties(sim_finds_mutant_81 sim_finds_mutant_82 sim_finds_mutant_83
+                     PROPERTIES ENVIRONMENT "SIM_PLAN=*heeds_isr=0*00")
+set_tests_properties(sim_finds_mutant_171 PROPERTIES ENVIRONMENT "SIM_PLAN=*late_ms=[1-9]*")
 finds_mutants(sim_sites 111-1 112-3 113-1 114-4 115-26 116-1 117-1 118-1)
 finds_mutants(sim_groups 20-1 30-4 40-3)
 finds_mutants(sim_quorum 14-16 24-17 25-4 45-1 46-6 47-79 62-14 63-8 64-3)

@@ -1,4 +1,4 @@
-/* What a mirror may take over, and when. Pure, so that tests/sim/mirror runs it. */
+/* What a mirror may take over, and when. Pure, so that tests/sim/partition runs it. */
 #pragma once
 
 #include "coord/image/image.h"

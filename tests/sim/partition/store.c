@@ -2,7 +2,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "tests/sim/tier/world.h"
+#include "tests/sim/partition/world.h"
 
 #define LIST_KEYS 7
 #define COMMIT    STORE_OPS
@@ -21,12 +21,12 @@ struct event {
     enum error_code code;
 };
 
-static size_t position_of(const struct world *w, const char *key)
+static size_t position_of(const struct cluster *c, const char *key)
 {
-    size_t low = 0, high = w->objects.count;
+    size_t low = 0, high = c->objects.count;
     while (low < high) {
         size_t middle = (low + high) / 2;
-        if (strcmp(w->objects.items[middle].key, key) < 0)
+        if (strcmp(c->objects.items[middle].key, key) < 0)
             low = middle + 1;
         else
             high = middle;
@@ -34,10 +34,10 @@ static size_t position_of(const struct world *w, const char *key)
     return low;
 }
 
-struct stored *store_find(const struct world *w, const char *key)
+struct stored *store_find(const struct cluster *c, const char *key)
 {
-    size_t i = position_of(w, key);
-    return i < w->objects.count && strcmp(w->objects.items[i].key, key) == 0 ? &w->objects.items[i]
+    size_t i = position_of(c, key);
+    return i < c->objects.count && strcmp(c->objects.items[i].key, key) == 0 ? &c->objects.items[i]
                                                                              : NULL;
 }
 
@@ -46,17 +46,19 @@ struct stored *store_find(const struct world *w, const char *key)
 static struct event *event_add(struct node *node, int op)
 {
     struct world *w = node->w;
+    struct cluster *c = node->c;
     struct event *e = mem_zalloc(sizeof(*e));
-    bool faulty = !w->healing, down = faulty && op != COMMIT && w->now_ms < w->outage_until_ms;
+    bool faulty = !w->healing, down = faulty && op != COMMIT && w->now_ms < c->outage_until_ms;
+    int store_ms = w->quiet ? 1 : w->plan.store_ms;
     e->node = node;
     e->op = op;
-    e->effect_ms = w->now_ms + draw(w, faulty && draw(w, 30) == 0 ? 3000 : w->store_ms);
-    e->answer_ms = e->effect_ms + draw(w, w->store_ms);
+    e->effect_ms = w->now_ms + draw(w, faulty && draw(w, 30) == 0 ? 3000 : store_ms);
+    e->answer_ms = e->effect_ms + draw(w, store_ms);
     e->fails = down || (faulty && draw(w, 25) == 0);
     e->has_effect = !e->fails || draw(w, 2) == 0;
     if (e->fails)
         e->effect_ms += draw(w, 3000);
-    vec_push(&w->events, e);
+    vec_push(&c->events, e);
     return e;
 }
 
@@ -113,54 +115,57 @@ void store_commit(struct node *node, const struct tier_change *c, enum error_cod
 
 /* --- Effects --- */
 
-static void check_unneeded(struct world *w, const struct stored *object)
+static void check_unneeded(struct cluster *c, const struct stored *object)
 {
+    struct world *w = c->w;
     struct tier_entry e;
-    if (!w->compacts || object->named_ms == 0)
+    if (!w->plan.compacts || object->named_ms == 0)
         return;
     if (w->now_ms - object->named_ms < DELETE_DELAY_MS)
         fail(w, "%s is deleted while readers may need it", object->key);
     CHECK(tier_key_parse(&(struct tier_place){PREFIX, TOPIC_ID, 0}, object->key, &e));
-    if (w->point_ms > 0 && e.end_offset > head_now(w).start_offset &&
-        w->now_ms / w->point_ms - object->named_ms / w->point_ms < 2)
+    if (w->plan.point_ms > 0 && e.end_offset > head_of(c).start_offset &&
+        w->now_ms / w->plan.point_ms - object->named_ms / w->plan.point_ms < 2)
         fail(w, "%s is deleted while the newest restore point may name it", object->key);
 }
 
-static void take_effect(struct world *w, struct event *e)
+static void take_effect(struct cluster *c, struct event *e)
 {
+    struct world *w = c->w;
     e->has_effect = false;
     if (e->op == COMMIT)
-        e->code = metadata_commit(w, &e->commit);
+        e->code = tier_commit(c, &e->commit);
     if (e->op == STORE_PUT) {
-        const struct stored *there = store_find(w, e->object.key);
-        w->counters[LATE_PUTS] += e->call == NULL;
-        w->counters[PAGES] += strstr(e->object.key, ".page") != NULL;
-        trace(w, "node %d has put %s", e->node->id, strrchr(e->object.key, '/'));
+        const struct stored *there = store_find(c, e->object.key);
+        COUNT(w, late_puts, e->call == NULL);
+        COUNT(w, pages, strstr(e->object.key, ".page") != NULL);
+        trace(w, "%s has put %s", e->node->name, strrchr(e->object.key, '/'));
         if (there != NULL &&
             !slice_equal(buffer_slice(&there->bytes), buffer_slice(&e->object.bytes)))
             fail(w, "the key %s is used for other bytes", e->object.key);
         if (there == NULL) {
-            vec_insert(&w->objects, position_of(w, e->object.key), e->object);
+            vec_insert(&c->objects, position_of(c, e->object.key), e->object);
             e->object.bytes = (struct buffer){0};
         }
     }
     FOR_EACH (key, e->garbage.keys.items, e->garbage.keys.count) {
-        size_t i = position_of(w, key->text);
-        if (store_find(w, key->text) == NULL)
+        size_t i = position_of(c, key->text);
+        if (store_find(c, key->text) == NULL)
             continue;
-        trace(w, "node %d has deleted %s", e->node->id, strrchr(key->text, '/'));
-        check_unneeded(w, &w->objects.items[i]);
-        buffer_deinit(&w->objects.items[i].bytes);
-        vec_remove(&w->objects, i);
-        w->counters[DELETED]++;
+        trace(w, "%s has deleted %s", e->node->name, strrchr(key->text, '/'));
+        check_unneeded(c, &c->objects.items[i]);
+        buffer_deinit(&c->objects.items[i].bytes);
+        vec_remove(&c->objects, i);
+        COUNT(w, deleted, 1);
     }
     if (e->op == STORE_DELETE)
-        check_named(w);
+        tier_walk(c, 0, INT64_MAX, NULL);
 }
 
-static int answer_get(struct world *w, struct node *node, struct store_call *call)
+static int answer_get(struct cluster *c, struct node *node, struct store_call *call)
 {
-    const struct stored *object = store_find(w, call->key);
+    struct world *w = c->w;
+    const struct stored *object = store_find(c, call->key);
     const struct fs *fs = &node->cache_fs;
     struct fs_file file;
     if (object == NULL)
@@ -176,11 +181,12 @@ static int answer_get(struct world *w, struct node *node, struct store_call *cal
     return 0;
 }
 
-static void answer_list(const struct world *w, struct store_call *call)
+static void answer_list(const struct cluster *c, struct store_call *call)
 {
-    size_t most = w->compacts ? 5 * LIST_KEYS : LIST_KEYS; /* each step of a round leaves garbage */
-    for (size_t i = position_of(w, call->key); i < w->objects.count; i++) {
-        const struct stored *object = &w->objects.items[i];
+    /* Each step of a round of compaction leaves garbage. */
+    size_t most = c->w->plan.compacts ? 5 * LIST_KEYS : LIST_KEYS;
+    for (size_t i = position_of(c, call->key); i < c->objects.count; i++) {
+        const struct stored *object = &c->objects.items[i];
         struct store_key key = {.size = (int64_t)object->bytes.size};
         if (strncmp(object->key, call->key, strlen(call->key)) != 0 ||
             slice_compare(slice_from_text(object->key), buffer_slice(&call->more)) <= 0)
@@ -195,7 +201,7 @@ static void answer_list(const struct world *w, struct store_call *call)
         buffer_append_slice(&call->more, slice_from_text(call->keys.items[most - 1].text));
 }
 
-static void answer(struct world *w, struct event *e, int err)
+static void answer(struct cluster *c, struct event *e, int err)
 {
     struct store_call *call = e->call;
     e->call = NULL;
@@ -207,9 +213,9 @@ static void answer(struct world *w, struct event *e, int err)
     if (call == NULL)
         return;
     if (err == 0 && e->op == STORE_GET)
-        err = answer_get(w, e->node, call);
+        err = answer_get(c, e->node, call);
     if (err == 0 && e->op == STORE_LIST)
-        answer_list(w, call);
+        answer_list(c, call);
     call->err = err;
     snprintf(call->reason, sizeof(call->reason), "%s", strerror(-err));
     call->done(call);
@@ -222,37 +228,37 @@ static void event_free(struct event *e)
     free(e);
 }
 
-void store_step(struct world *w)
+void store_step(struct cluster *c)
 {
-    for (size_t i = 0; i < w->events.count;) {
-        struct event *e = w->events.items[i];
-        if (e->has_effect && w->now_ms >= e->effect_ms)
-            take_effect(w, e);
-        if (w->now_ms >= e->answer_ms)
-            answer(w, e, e->fails ? -ETIMEDOUT : 0);
+    for (size_t i = 0; i < c->events.count;) {
+        struct event *e = c->events.items[i];
+        if (e->has_effect && c->w->now_ms >= e->effect_ms)
+            take_effect(c, e);
+        if (c->w->now_ms >= e->answer_ms)
+            answer(c, e, e->fails ? -ETIMEDOUT : 0);
         if (e->has_effect || e->call != NULL || e->result != NULL) {
             i++;
             continue;
         }
-        vec_remove(&w->events, i);
+        vec_remove(&c->events, i);
         event_free(e);
     }
 }
 
 void store_cancel(struct node *node)
 {
-    struct world *w = node->w;
-    for (size_t i = 0; i < w->events.count; i++)
-        if (w->events.items[i]->node == node)
-            answer(w, w->events.items[i], -ECANCELED);
+    struct cluster *c = node->c;
+    for (size_t i = 0; i < c->events.count; i++)
+        if (c->events.items[i]->node == node)
+            answer(c, c->events.items[i], -ECANCELED);
 }
 
-void store_deinit(struct world *w)
+void store_deinit(struct cluster *c)
 {
-    FOR_EACH (e, w->events.items, w->events.count)
+    FOR_EACH (e, c->events.items, c->events.count)
         event_free(*e);
-    FOR_EACH (object, w->objects.items, w->objects.count)
+    FOR_EACH (object, c->objects.items, c->objects.count)
         buffer_deinit(&object->bytes);
-    vec_deinit(&w->events);
-    vec_deinit(&w->objects);
+    vec_deinit(&c->events);
+    vec_deinit(&c->objects);
 }
