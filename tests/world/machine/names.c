@@ -57,8 +57,6 @@ int open64(const char *path, int flags, ...)
     struct disk *disk = flags & (O_CREAT | O_TRUNC) ? disk_to_change(path) : disk_at(path);
     if (disk == NULL)
         return REAL(open64)(path, flags, mode);
-    if ((flags & O_TMPFILE) == O_TMPFILE)
-        return (int)with_errno(-EOPNOTSUPP);
     bool is_new = (flags & O_CREAT) && access(path, F_OK) != 0;
     int fd = REAL(open64)(path, flags & ~O_TRUNC, mode);
     struct stat64 st;
@@ -67,6 +65,8 @@ int open64(const char *path, int flags, ...)
     *descriptor_of(fd) = (struct descriptor){.file = disk_file(disk, &st), .flags = flags};
     if (is_new)
         note_created(disk, path);
+    if ((flags & O_TMPFILE) == O_TMPFILE) /* linkat() gives it its first name */
+        descriptor_of(fd)->file->more_names = -1;
     if ((flags & O_TRUNC) && st.st_size > 0 && ftruncate64(fd, 0) != 0)
         give_up("a file cannot be emptied");
     return fd;
