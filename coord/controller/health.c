@@ -161,14 +161,15 @@ static struct health_link link_of(const struct health_broker *from, const struct
     return (struct health_link){0};
 }
 
-/* Counts a broker's links that show any sign of trouble, in both directions. */
+/* Weighs the trouble on a broker's links, in both directions. Lost packets are remembered for some
+ * time after their cause has gone, so one silent link outweighs them all. */
 static int signs_of(const struct health_view *v, const struct health_broker *b)
 {
     int signs = 0;
     FOR_EACH (peer, v->brokers, v->count) {
         struct health_link both[] = {link_of(b, peer), link_of(peer, b)};
         FOR_EACH (link, both, 2)
-            signs += link->silent_ms >= SUSPECT_MS || link->losses > 0;
+            signs += link->silent_ms >= SUSPECT_MS ? 2 * v->count : link->losses > 0;
     }
     return signs;
 }

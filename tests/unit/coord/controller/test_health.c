@@ -303,6 +303,14 @@ KIT_TEST(a_link_that_is_cut_both_ways_costs_one_broker)
     assert_string_equal(after(w, 60000), ",stuck,");
 }
 
+KIT_TEST(a_broker_that_nobody_reaches_is_blamed_although_another_has_lost_packets)
+{
+    struct world *w = *state;
+    w->of[2].losses[1] = w->of[1].losses[2] = w->of[3].losses[2] = 1;
+    w->of[1].cut_ms[3] = w->of[2].cut_ms[3] = w->now_ms;
+    assert_string_equal(after(w, 2000), ",,unreached");
+}
+
 KIT_TEST(lost_packets_demote_the_broker_that_all_bad_links_share)
 {
     struct world *w = *state;
