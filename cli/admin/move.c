@@ -105,6 +105,13 @@ int run_move_list(struct cluster *c, const struct args *a)
 
 /* --- waiting --- */
 
+static int await_all_brokers(struct cluster *c)
+{
+    struct list_partition_reassignments_request no_topic = {.timeout_ms = TIMEOUT_MS};
+    struct list_partition_reassignments_response out;
+    return cluster_ask(c, NULL, API_LIST_PARTITION_REASSIGNMENTS, INT16_MAX, &no_topic, &out);
+}
+
 /* The throttle stays while any partition moves, because the brokers' rates are for all of them. */
 static int await(struct cluster *c, const struct args *a, const struct chosen *chosen)
 {
@@ -127,6 +134,8 @@ static int await(struct cluster *c, const struct args *a, const struct chosen *c
         pause_ms(ASK_EVERY_MS);
     }
     progress_clear();
+    if (status == STATUS_DONE)
+        status = await_all_brokers(c);
     if (status == STATUS_DONE && !c->json)
         puts(moves.others == 0 ? "no partitions are moving" : "only other partitions are moving");
     bool keeps = moves.others > 0 || arg(a, "keep-throttle") != NULL;

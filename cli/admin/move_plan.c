@@ -11,14 +11,17 @@ static void targets_new(struct cluster *c, struct move_plan *plan)
 
 /* --- by --to --- */
 
-/* A partition that moves has its old and its new replicas, so their number is not its factor. */
-static int refuse_moving(struct cluster *c, const struct chosen *chosen)
+/* A partition that moves has its old and its new replicas, so their number is not its factor. The
+ * moves are read first, because one may end between the two requests. */
+static int resting_read(struct cluster *c, const struct args *a, struct chosen *chosen)
 {
     struct list_partition_reassignments_request in = {.timeout_ms = 20000, .topics_count = -1};
     struct list_partition_reassignments_response out;
     int status = cluster_ask(c, NULL, API_LIST_PARTITION_REASSIGNMENTS, INT16_MAX, &in, &out);
     if (status == STATUS_DONE && out.error_code != ERR_NONE)
         return say_refused(out.error_code, out.error_message, "cannot list the moves");
+    if (status == STATUS_DONE)
+        status = chosen_read(c, a->words.items, a->words.count, chosen);
     FOR_EACH (topic, out.topics, status == STATUS_DONE ? out.topics_count : 0)
         FOR_EACH (p, topic->partitions, topic->partitions_count)
             if (chosen_find(chosen, topic->name, p->partition_index) != NULL)
@@ -41,9 +44,8 @@ static int spread(struct cluster *c, const struct args *a, struct move_plan *pla
     if (status == STATUS_DONE)
         status = arg_number(a, "replicas", 1, count, &factor);
     if (status == STATUS_DONE)
-        status = chosen_read(c, a->words.items, a->words.count, &plan->chosen);
-    if (status == STATUS_DONE && factor == 0)
-        status = refuse_moving(c, &plan->chosen);
+        status = factor == 0 ? resting_read(c, a, &plan->chosen)
+                             : chosen_read(c, a->words.items, a->words.count, &plan->chosen);
     if (status != STATUS_DONE)
         return status;
     targets_new(c, plan);

@@ -1,4 +1,9 @@
-/* ListPartitionReassignments: the partitions that move, with the old and the new replicas. */
+/*
+ * ListPartitionReassignments: the partitions that move, with the old and the new replicas.
+ *
+ * A request for no topic is answered once every broker knows what this one knows. `move wait` ends
+ * with one, so that the next command finds the move ended, whichever broker it asks.
+ */
 #include "broker/core/requests/request.h"
 
 static void partition_fill(const struct image_topic *t, int32_t index,
@@ -74,5 +79,8 @@ HANDLER(list_partition_reassignments)
         all_fill(req);
     else
         named_fill(req, in);
-    request_reply(req);
+    if (req->image != NULL && in->topics_count == 0)
+        request_when_everywhere(req, request_reply);
+    else
+        request_reply(req);
 }

@@ -3,10 +3,11 @@ import shutil
 import subprocess
 import time
 
-from commands import BINARY, command
+from commands import BINARY, command, run_at
 from load import Load
 from messages import ask
 from millrace_cluster import until
+from model import MODEL, MS
 
 PARTITIONS = 6
 
@@ -126,3 +127,15 @@ def test_a_broker_answers_its_own_drain(make_cluster):
     said = subprocess.check_output([BINARY, "cluster", "drain", "4", "-b", cluster.address(4)],
                                    text=True, timeout=60)
     assert "is unregistered" in said
+
+
+def test_a_move_that_was_waited_for_has_ended_on_every_broker(cluster):
+    near = cluster.controller()
+    other, far = sorted(set(cluster.ids()) - {near})
+    topic = cluster.create_on("moved", [near], min_insync_replicas="1")
+    MODEL.links[near][far].delay_ns = 300 * MS
+    for target in other, near, other:
+        moved = run_at(cluster.address(near), "move", "start", topic, "--to", target, "--yes",
+                       "--wait")
+        assert moved.returncode == 0, moved.stderr
+        assert list(cluster.seen_by(far, topic)[0].replicas) == [target]
