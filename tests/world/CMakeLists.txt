@@ -20,6 +20,8 @@ add_test(NAME world_selftests COMMAND ${HERE}/selftests/run -q --ignore test_mut
 add_test(NAME world_mutants COMMAND ${HERE}/selftests/run -q test_mutants.py)
 add_test(NAME world_twice COMMAND ${HERE}/run 1-4 --twice)
 add_test(NAME world_seeds COMMAND ${HERE}/run 5-60)
+add_test(NAME world_sites_twice COMMAND ${HERE}/run --kind sites 1-2 --twice)
+add_test(NAME world_sites_seeds COMMAND ${HERE}/run --kind sites 3-12)
 add_test(NAME world_operating_seeds COMMAND ${HERE}/run --kind operating 1-7)
 file(GLOB STORY_FILES CONFIGURE_DEPENDS RELATIVE ${HERE}/stories stories/test_*.py)
 foreach(file ${STORY_FILES})
@@ -30,5 +32,5 @@ endforeach()
 set(VARIABLES MILLRACE=$<TARGET_FILE:millrace> MILLRACE_MUTANTS=$<TARGET_FILE:millrace_mutants>
               MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients)
 set_tests_properties(world_clients_checks world_selftests world_mutants world_twice world_seeds
-  world_operating_seeds ${STORIES}
+  world_operating_seeds world_sites_twice world_sites_seeds ${STORIES}
   PROPERTIES LABELS world TIMEOUT 1800 SKIP_RETURN_CODE 77 ENVIRONMENT "${VARIABLES}")
