@@ -184,7 +184,10 @@ static enum error_code set_aside(struct partition *p, const struct cut *cut, cha
     kept[0] = '\0';
     if (!keeps || p->node_id < 0) /* the copy of a replica that moves to another log folder */
         return ERR_NONE;
-    enum error_code err = log_set_aside(p->log, cut->offset, empties_log(p, cut), kept);
+    /* What a mirror gives up may be the only copy, unless the source has what has replaced it. */
+    bool replaced = cut->reason == CUT_COMPACTED || cut->reason == CUT_SOURCE_PURGED;
+    struct log_aside how = {empties_log(p, cut), .lasts = row->records == ALL_ASIDE && !replaced};
+    enum error_code err = log_set_aside(p->log, cut->offset, how, kept);
     if (err == ERR_NONE && kept[0] != '\0' && committed && row->word != NULL)
         LOG_ERROR("the leader lacks committed records, what this follower has of them is set aside",
                   "topic=%s partition=%d leader=%d offset=%lld high_watermark=%lld reason=%s "

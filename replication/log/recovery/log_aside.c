@@ -37,6 +37,33 @@ int log_copy_bytes(const struct fs *fs, struct fs_file from, int64_t position, i
     return err;
 }
 
+static int any_name(void *arg, const char *name)
+{
+    (void)arg;
+    (void)name;
+    return 1;
+}
+
+int log_aside_make_at(const struct log *log, int64_t offset, char aside[FS_PATH_MAX])
+{
+    int used = 1;
+    for (int i = 1; used > 0; i++) {
+        char ending[64], count[16] = "";
+        if (i > 1)
+            snprintf(count, sizeof(count), "-%d", i);
+        snprintf(ending, sizeof(ending), "-at-%" PRId64 "%s-stray", offset, count);
+        partition_folder_name(log->dir, log->topic_id, ending, aside);
+        used = log->fs->list(log->fs->arg, aside, any_name, NULL);
+    }
+    return used == -ENOENT ? log->fs->make_dir(log->fs->arg, aside) : used;
+}
+
+static int make_one_of_few(const struct log *log, char aside[FS_PATH_MAX])
+{
+    int err = partition_folder_stray(log->fs, log->dir, log->topic_id, aside);
+    return err == 0 ? log->fs->make_dir(log->fs->arg, aside) : err;
+}
+
 /* Copies the batches from `offset` on, because their segment stays in the log. */
 static int copy_end(const struct log *log, struct segment *seg, int64_t offset, const char *aside)
 {
@@ -70,16 +97,16 @@ static int move_segments(const struct log *log, size_t from, const char *aside)
     return 0;
 }
 
-static enum error_code set_aside(struct log *log, int64_t offset, bool empties,
+static enum error_code set_aside(struct log *log, int64_t offset, struct log_aside how,
                                  char aside[FS_PATH_MAX])
 {
     size_t first = log_segment_floor(log, offset);
-    bool stays = log->segments.items[first]->base_offset < offset || (first == 0 && !empties);
+    bool stays = log->segments.items[first]->base_offset < offset || (first == 0 && !how.empties);
     char parent[FS_PATH_MAX];
-    int err = partition_folder_stray(log->fs, log->dir, log->topic_id, aside);
-    if (err == 0)
-        err = log->fs->make_dir(log->fs->arg, aside);
-    if (err == 0 && stays)
+    int err = how.lasts ? log_aside_make_at(log, offset, aside) : make_one_of_few(log, aside);
+    if (err != 0)
+        return log_disk_error(log, "set records aside", err);
+    if (stays)
         err = copy_end(log, log->segments.items[first], offset, aside);
     if (err != 0) { /* there may be a part of a copy */
         if (partition_folder_remove(log->fs, aside) != 0)
@@ -95,7 +122,7 @@ static enum error_code set_aside(struct log *log, int64_t offset, bool empties,
     return err == 0 ? ERR_NONE : log_half_done(log, "set records aside", err);
 }
 
-enum error_code log_set_aside(struct log *log, int64_t offset, bool empties,
+enum error_code log_set_aside(struct log *log, int64_t offset, struct log_aside how,
                               char aside[FS_PATH_MAX])
 {
     aside[0] = '\0';
@@ -104,6 +131,6 @@ enum error_code log_set_aside(struct log *log, int64_t offset, bool empties,
     if (offset >= log_end_offset(log))
         return ERR_NONE;
     int err = log_leave_journal(log); /* no replay would find a segment that was moved */
-    return err == 0 ? set_aside(log, offset, empties, aside)
+    return err == 0 ? set_aside(log, offset, how, aside)
                     : log_disk_error(log, "set records aside", err);
 }

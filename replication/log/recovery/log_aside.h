@@ -10,14 +10,22 @@
 
 #include "replication/log/log.h"
 
+struct log_aside {
+    bool empties; /* Otherwise the log goes on in its first segment, so that one is never moved. */
+    bool lasts;   /* Otherwise the folder may have to make room for a later one. */
+};
+
 /* Call this before everything from `offset` on is truncated. Whole segments are moved, so the log
  * lacks them until it is truncated. The end of the segment with `offset` is copied. The folder has
  * the segments' log files under their usual names. `aside` is its path, or "" if there is nothing
- * to keep. Unless the log is emptied (`empties`), it goes on in its first segment, so that one is
- * never moved.
+ * to keep.
  *   ERR_KAFKA_STORAGE_ERROR  the records are not safe: do not truncate */
-enum error_code log_set_aside(struct log *log, int64_t offset, bool empties,
+enum error_code log_set_aside(struct log *log, int64_t offset, struct log_aside how,
                               char aside[FS_PATH_MAX]) MUST_CHECK;
+
+/* Makes a folder that nothing replaces, with the offset in its name, or takes such a one that is
+ * empty. 0 or -errno. */
+int log_aside_make_at(const struct log *log, int64_t offset, char aside[FS_PATH_MAX]) MUST_CHECK;
 
 /* Copies [position, end) of a file into a new file, and syncs that. 0 or -errno. */
 int log_copy_bytes(const struct fs *fs, struct fs_file from, int64_t position, int64_t end,

@@ -94,34 +94,11 @@ static int note_later(void *arg, const char *name)
 
 /* --- Cutting --- */
 
-static int any_name(void *arg, const char *name)
-{
-    (void)arg;
-    (void)name;
-    return 1;
-}
-
-/* Creates a folder, or takes an empty one. */
-static int make_aside(struct cut *c)
-{
-    const struct fs *fs = c->log->fs;
-    int used = 1;
-    for (int i = 1; used > 0; i++) {
-        char ending[64], count[16] = "";
-        if (i > 1)
-            snprintf(count, sizeof(count), "-%d", i);
-        snprintf(ending, sizeof(ending), "-at-%" PRId64 "%s-stray", c->at->end_offset, count);
-        partition_folder_name(c->log->dir, c->log->topic_id, ending, c->aside);
-        used = fs->list(fs->arg, c->aside, any_name, NULL);
-    }
-    return used == -ENOENT ? fs->make_dir(fs->arg, c->aside) : used;
-}
-
 static int copy_rest(struct cut *c)
 {
     const struct fs *fs = c->log->fs;
     char path[FS_PATH_MAX + 32], parent[FS_PATH_MAX];
-    int err = make_aside(c);
+    int err = log_aside_make_at(c->log, c->at->end_offset, c->aside);
     if (err != 0)
         return err;
     snprintf(path, sizeof(path), "%s/%020" PRId64 "%s", c->aside, c->at->end_offset,

@@ -145,6 +145,24 @@ LOG_TEST(a_tiered_log_that_is_cut_at_its_first_segment_shares_no_file_with_what_
     }
 }
 
+/* Only a compacted log that is copied anew, and a follower's repair, may recur without end. */
+LOG_TEST(what_a_mirror_has_set_aside_as_the_only_copy_never_makes_room_for_more)
+{
+    for (int reason = 0; reason < CUT_REASONS; reason++) {
+        if (!is(ROWS[reason].records, "ALL_ASIDE"))
+            continue;
+        struct scene s = scene_of(reason);
+        for (int i = 0; i < 4; i++) {
+            assert_int_equal(partition_cut(s.p, &s.cut, &(struct partition_effects){0}), ERR_NONE);
+            append(s.p->log, 1, 5);
+        }
+        bool recurs = reason == CUT_COMPACTED || reason == CUT_SOURCE_PURGED;
+        assert_int_equal(strays_of(true).count, recurs ? 2 : 4);
+        assert_int_equal(log_delete(partition_take_log(s.p)), 0);
+        partition_free(s.p);
+    }
+}
+
 /* What the head of cut.c argues has to hold for a new row, too. */
 LOG_TEST(no_row_lets_the_last_copy_go)
 {

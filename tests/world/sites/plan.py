@@ -89,7 +89,7 @@ class Drawing:
         return [*self.maybe(0.2, "trim", "first"), *self.harms("before", 3, (0, 0, 1, 2)),
                 self.step("reverse", "change", at_s=self.rng.uniform(0, 3)),
                 *self.harms("during", self.rng.choice([0.3, 1.5]), (0, 1, 1, 2)),
-                *(step._replace(lasts_s=6) for step in self.maybe(0.15, "slow", "during"))]
+                *(step._replace(lasts_s=9) for step in self.maybe(0.15, "slow", "during"))]
 
     def disaster(self) -> list[Step]:
         return [*self.maybe(0.1, "trim", "first"), *self.maybe(0.15, "renew", "first"),

@@ -237,7 +237,9 @@ JOURNAL_TEST(a_segment_that_is_set_aside_has_all_its_records)
     struct replica *r = leader(rs, 0);
     int64_t end = journaled(rs, r);
     mutex_lock(&r->lock);
-    assert_int_equal(log_set_aside(partition_log(r->partition), 0, true, aside), ERR_NONE);
+    assert_int_equal(
+        log_set_aside(partition_log(r->partition), 0, (struct log_aside){.empties = true}, aside),
+        ERR_NONE);
     mutex_unlock(&r->lock);
     lose_power(rs);
     struct survey survey = {.fs = &fs_real, .dir = aside, .config = &config, .checksums = true};
