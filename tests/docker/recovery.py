@@ -1,4 +1,4 @@
-"""The procedures of docs/container.md, word for word, on a cluster with the topic `numbers`."""
+"""The manual's procedures for Compose, word for word, on a cluster with the topic `numbers`."""
 from composed import blocks, consume, expect
 from engine import until
 from stories import expect_brokers, holders
@@ -50,7 +50,8 @@ def lost_volume(cluster):
 
 
 def backup_and_restore(cluster):
-    create, one_topic, whole = blocks(PAGE, "Backups with Compose")
+    create, one_topic = blocks(PAGE, "Backups with Compose")
+    (whole,) = blocks("docs/backup.md", "Restoring with Compose")
     for folder in "backup", "/tmp/b", "file:///var/lib/millrace/b", "/backup/../backups":
         status, said = cluster.attempt(f"docker compose run --rm -T cli backup create {folder}")
         expect(f"a backup in {folder} is refused",
