@@ -2,6 +2,7 @@
 import copy
 import dataclasses
 import math
+import re
 import time
 
 import model
@@ -226,8 +227,9 @@ def flip(w, file, position):
 
 
 def places_of(record, files):
-    return [(file, at) for file in sorted(files) if file.is_file()
-            and (at := file.read_bytes().find(record.value.encode())) >= 0]
+    """A topic that was restored under another name has the same values, maybe in the same file."""
+    return [(file, found.start()) for file in sorted(files) if file.is_file()
+            for found in re.finditer(re.escape(record.value.encode()), file.read_bytes())]
 
 
 def saved_records(w):
@@ -241,8 +243,11 @@ def damage_backup(w, what):
         newest = max(w.site.vault.glob("**/*.point"), key=lambda file: file.stat().st_mtime)
         flip(w, newest, w.rng.randrange(newest.stat().st_size))
     else:
-        for file, at in places_of(w.rng.choice(saved_records(w)), w.site.vault.glob("**/*.tail")):
-            flip(w, file, at) if what == "record" else file.unlink()
+        record = w.rng.choice(saved_records(w))
+        places = places_of(record, w.site.vault.glob("**/*.tail"))
+        expect(places, "records", f"no file of the backup has {record}")
+        for file, at in places:
+            flip(w, file, at) if what == "record" else file.unlink(missing_ok=True)
     w.saved.is_damaged = True
     verify_agrees(w)
 

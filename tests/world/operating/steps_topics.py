@@ -2,7 +2,7 @@
 import time
 
 from .compare import some
-from .promises import LOCAL, PARTITIONS_MAX, TIER, Topic
+from .promises import LOCAL, PARTITIONS_MAX, TIER, Promises, Topic
 from .sites import eventually, expect
 from .steps import step, topics, when
 from .steps_clients import await_begun, write
@@ -61,9 +61,12 @@ def keep_deleted(site, time_ms):
 
 @step("topics", lambda w: [] if w.copy or w.lost else topics()(w), 2, lingers=True)
 def delete_by_mistake(w, name):
+    """Every record comes back. A commit that races with the deletion may not."""
     keep_deleted(w.site, 86400000)
+    began_at = time.monotonic()
     remove(w.site, name)
     w.traffic.halt(w.topics[name])
+    Promises({name: w.topics[name]}).forget_commits(began_at)
     keep_deleted(w.site, 0)
     w.kept[name] = w.topics.pop(name)
     w.kept[name].readers = set(w.promises.acls)
