@@ -707,7 +707,7 @@ static void offline_tell(struct controller *c, const struct image *img)
             if (p->leader >= 0 || offline++ > 0)
                 continue;
             buffer_printf(&first, SLICE_FMT "-%d: ", SLICE_ARG((*topic)->name), i);
-            offline_explain(img, p, &first);
+            offline_explain(img, *topic, i, &first);
         }
     }
     uint32_t said = crc32c(0, first.data, buffer_slice(&first).size);

@@ -106,7 +106,7 @@ static void report_partition(struct report *r, const struct image_topic *topic, 
                            : "behind",
                   SLICE_ARG(topic->name), index);
     if (offline) {
-        offline_explain(r->img, p, r->out);
+        offline_explain(r->img, topic, index, r->out);
     } else {
         ids_print(r->out, "in sync ", p->isr, p->isr_count);
         ids_print(r->out, " of ", p->replicas, p->replicas_count);

@@ -41,17 +41,21 @@ static const struct log_report *counted(const struct image *img, const struct im
     return image_broker_active(img, node_id) ? partition_find_report(p, node_id) : NULL;
 }
 
-static bool sends_no_report(const struct image_broker *b, const struct image_partition *p)
+static bool sends_no_report(const struct image *img, const struct image_topic *topic, int32_t index,
+                            int32_t node_id)
 {
-    return b->demotion.fails_over &&
-           (b->demotion.kind == DEMOTION_STUCK || partition_is_sure_of(p, b->node_id));
+    return demotion_fails_over(img, topic->id, index, node_id) &&
+           (broker_is_stuck(img, node_id) ||
+            partition_is_sure_of(&topic->partitions[index], node_id));
 }
 
-bool best_log_awaits(const struct image *img, const struct image_partition *p, int32_t node_id)
+bool best_log_awaits(const struct image *img, const struct image_topic *topic, int32_t index,
+                     int32_t node_id)
 {
+    const struct image_partition *p = &topic->partitions[index];
     const struct image_broker *b = image_find_broker(img, node_id);
     bool runs = b != NULL && (b->starting || image_broker_active(img, node_id));
-    return runs && !sends_no_report(b, p) && counted(img, p, node_id) == NULL;
+    return runs && !sends_no_report(img, topic, index, node_id) && counted(img, p, node_id) == NULL;
 }
 
 /* Of two logs with the same end, the one that begins earlier has lost nothing. */
@@ -65,14 +69,16 @@ static bool is_better(const struct log_report *a, const struct log_report *b)
     return order > 0 || (order == 0 && a->start_offset < b->start_offset);
 }
 
-static struct tally tally_of(const struct image *img, const struct image_partition *p)
+static struct tally tally_of(const struct image *img, const struct image_topic *topic,
+                             int32_t index)
 {
+    const struct image_partition *p = &topic->partitions[index];
     struct tally t = {0};
     for (int i = 0; i < p->replicas_count; i++) {
         int32_t id = p->replicas[i];
         const struct log_report *r = counted(img, p, id);
         t.reported += r != NULL;
-        t.awaited += best_log_awaits(img, p, id);
+        t.awaited += best_log_awaits(img, topic, index, id);
         if (!partition_has_member(p, id))
             continue;
         /* An unregistered broker does not come back by itself. */
@@ -112,10 +118,11 @@ static const struct log_report *best_of_all(const struct image *img,
     return best;
 }
 
-const struct log_report *best_log(const struct image *img, const struct image_partition *p,
-                                  bool unclean)
+const struct log_report *best_log(const struct image *img, const struct image_topic *topic,
+                                  int32_t index, bool unclean)
 {
-    struct tally t = tally_of(img, p);
+    const struct image_partition *p = &topic->partitions[index];
+    struct tally t = tally_of(img, topic, index);
     bool two = t.witnesses >= (MUTANT(MUTANT_ONE_REPORT_IS_ENOUGH) ? 1 : 2);
     if (two && t.whole)
         return t.member;

@@ -15,7 +15,7 @@
  * In case 2, a replica that is no member leads if it has all that the best member has, and more.
  * If it begins earlier, all members must have reported.
  * A hung disk sends no report, nor does an unreached member that has not crashed. They count as
- * down.
+ * down. The other disks of that broker do report.
  * An unclean election waits only for running brokers, and may choose a damaged log.
  */
 #pragma once
@@ -30,7 +30,8 @@ bool partition_is_sure_of(const struct image_partition *p, int32_t node_id);
 const struct log_report *partition_find_report(const struct image_partition *p, int32_t node_id);
 
 /* Whether the broker runs, and its replica has to report before there can be an election. */
-bool best_log_awaits(const struct image *img, const struct image_partition *p, int32_t node_id);
+bool best_log_awaits(const struct image *img, const struct image_topic *topic, int32_t index,
+                     int32_t node_id);
 /* The report of the replica that shall lead; NULL: the partition has to wait. */
-const struct log_report *best_log(const struct image *img, const struct image_partition *p,
-                                  bool unclean);
+const struct log_report *best_log(const struct image *img, const struct image_topic *topic,
+                                  int32_t index, bool unclean);

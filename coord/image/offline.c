@@ -56,13 +56,14 @@ static void explain_by_order(const struct image *img, const struct image_partiti
 }
 
 /* Prints a replica like "2 (down)" or "3 (damaged, up to offset 1000)". */
-static void replica_print(const struct image *img, const struct image_partition *p, int32_t node_id,
-                          struct buffer *out)
+static void replica_print(const struct image *img, const struct image_topic *topic, int32_t index,
+                          int32_t node_id, struct buffer *out)
 {
+    const struct image_partition *p = &topic->partitions[index];
     const struct image_broker *b = image_find_broker(img, node_id);
     const struct log_report *r = partition_find_report(p, node_id);
     buffer_printf(out, "%d (", node_id);
-    if (best_log_awaits(img, p, node_id))
+    if (best_log_awaits(img, topic, index, node_id))
         buffer_printf(out, "%s", b->starting ? "starting" : "reading its log");
     else if (!image_broker_active(img, node_id))
         buffer_printf(out, "%s", member_state(img, p, node_id));
@@ -80,16 +81,19 @@ static void replica_print(const struct image *img, const struct image_partition 
 }
 
 /* No report is awaited any more. So a running broker without one counts as down (best_log.h). */
-static bool is_down(const struct image *img, const struct image_partition *p, int32_t node_id)
+static bool is_down(const struct image *img, const struct image_topic *topic, int32_t index,
+                    int32_t node_id)
 {
+    const struct image_partition *p = &topic->partitions[index];
     return image_find_broker(img, node_id) != NULL &&
            (!image_broker_active(img, node_id) || partition_find_report(p, node_id) == NULL);
 }
 
-static bool is_down_member(const struct image *img, const struct image_partition *p,
+static bool is_down_member(const struct image *img, const struct image_topic *topic, int32_t index,
                            int32_t node_id)
 {
-    return partition_has_member(p, node_id) && is_down(img, p, node_id);
+    return partition_has_member(&topic->partitions[index], node_id) &&
+           is_down(img, topic, index, node_id);
 }
 
 static bool a_member_can_lead(const struct image *img, const struct image_partition *p)
@@ -102,37 +106,39 @@ static bool a_member_can_lead(const struct image *img, const struct image_partit
 }
 
 /* Prints the brokers that the partition waits for, and returns their number. */
-static int awaited_print(const struct image *img, const struct image_partition *p,
-                         bool (*awaits)(const struct image *, const struct image_partition *,
-                                        int32_t node_id),
+static int awaited_print(const struct image *img, const struct image_topic *topic, int32_t index,
+                         bool (*awaits)(const struct image *, const struct image_topic *,
+                                        int32_t index, int32_t node_id),
                          struct buffer *out)
 {
+    const struct image_partition *p = &topic->partitions[index];
     int count = 0;
     for (int i = 0; i < p->replicas_count; i++) {
         int32_t id = p->replicas[i];
-        if (awaits(img, p, id))
+        if (awaits(img, topic, index, id))
             buffer_printf(out, "%s%d", count++ == 0 ? ": it waits for broker " : ", ", id);
     }
     return count;
 }
 
-static void explain_by_logs(const struct image *img, const struct image_partition *p,
+static void explain_by_logs(const struct image *img, const struct image_topic *topic, int32_t index,
                             struct buffer *out)
 {
+    const struct image_partition *p = &topic->partitions[index];
     const char *before = "the replicas in sync were on broker ";
     for (int i = 0; i < p->replicas_count; i++) {
         if (!partition_has_member(p, p->replicas[i]))
             continue;
         buffer_printf(out, "%s", before);
-        replica_print(img, p, p->replicas[i], out);
+        replica_print(img, topic, index, p->replicas[i], out);
         before = ", ";
     }
     /* Running brokers come first, because nothing is decided without them. */
-    if (awaited_print(img, p, best_log_awaits, out) == 0 &&
-        awaited_print(img, p, is_down_member, out) == 0 &&
-        (!a_member_can_lead(img, p) || awaited_print(img, p, is_down, out) == 0))
+    if (awaited_print(img, topic, index, best_log_awaits, out) == 0 &&
+        awaited_print(img, topic, index, is_down_member, out) == 0 &&
+        (!a_member_can_lead(img, p) || awaited_print(img, topic, index, is_down, out) == 0))
         buffer_printf(out, ": it does not recover automatically");
-    const struct log_report *best = best_log(img, p, true);
+    const struct log_report *best = best_log(img, topic, index, true);
     if (best != NULL)
         buffer_printf(out,
                       "; an unclean election continues with broker %d at offset %lld, and may "
@@ -140,12 +146,13 @@ static void explain_by_logs(const struct image *img, const struct image_partitio
                       best->node_id, (long long)best->end_offset);
 }
 
-void offline_explain(const struct image *img, const struct image_partition *p, struct buffer *out)
+void offline_explain(const struct image *img, const struct image_topic *topic, int32_t index,
+                     struct buffer *out)
 {
     if (level_of(img) >= LEVEL_LOGS_COMPARED)
-        explain_by_logs(img, p, out);
+        explain_by_logs(img, topic, index, out);
     else
-        explain_by_order(img, p, out);
+        explain_by_order(img, &topic->partitions[index], out);
 }
 
 bool offline_wants_report(const struct image *img, const struct image_partition *p, int32_t node_id,

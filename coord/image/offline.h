@@ -8,7 +8,8 @@
 #include "proto/base/buffer.h"
 
 /* Appends one sentence about a partition whose leader is -1. */
-void offline_explain(const struct image *img, const struct image_partition *p, struct buffer *out);
+void offline_explain(const struct image *img, const struct image_topic *topic, int32_t index,
+                     struct buffer *out);
 
 enum offline_news { OFFLINE_KNOWN, OFFLINE_FAILED, OFFLINE_RETURNED };
 

@@ -97,6 +97,7 @@ void election_init(struct election *e, const struct image *img, const struct ima
     int level = level_of(img);
     *e = (struct election){.img = img,
                            .p = p,
+                           .topic = topic,
                            .topic_id = topic->id,
                            .index = partition,
                            .by_logs = level >= LEVEL_LOGS_COMPARED,
@@ -276,9 +277,9 @@ static bool has_same_log(const struct election *e, const struct log_report *r,
  * stays eligible only if it has found no sign of a loss. */
 static void elect_by_logs(struct election *e)
 {
-    const struct log_report *best = best_log(e->img, e->p, false);
+    const struct log_report *best = best_log(e->img, e->topic, e->index, false);
     if (best == NULL && e->unclean_allowed) {
-        best = best_log(e->img, e->p, true);
+        best = best_log(e->img, e->topic, e->index, true);
         e->unclean = best != NULL;
     }
     e->leader = best != NULL ? best->node_id : -1;
@@ -338,7 +339,7 @@ static bool elect_by_other_logs(struct election *e)
     e->unclean_allowed = false;
     elect_by_logs(e);
     FOR_EACH (id, e->p->replicas, e->p->replicas_count)
-        if (best_log_awaits(e->img, e->p, *id))
+        if (best_log_awaits(e->img, e->topic, e->index, *id))
             return true;
     return e->leader >= 0;
 }

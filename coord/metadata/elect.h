@@ -32,6 +32,7 @@ struct election_ids {
 struct election {
     const struct image *img;
     const struct image_partition *p; /* the current state */
+    const struct image_topic *topic;
     struct uuid topic_id;
     int32_t index;
     bool by_logs; /* the cluster has LEVEL_LOGS_COMPARED */

@@ -96,9 +96,9 @@ static void topic_count(struct queue_stats *n, const struct image *img,
             min_isr = topic_config_number(img, topic, "min.insync.replicas", NULL);
         n->unwritable += h == HEALTH_BEHIND && p->isr_count < min_isr;
         if (h == HEALTH_OFFLINE && n->example.size == 0) {
-            buffer_printf(&n->example, SLICE_FMT "-%d: ", SLICE_ARG(topic->name),
-                          (int)(p - topic->partitions));
-            offline_explain(img, p, &n->example);
+            int32_t index = (int32_t)(p - topic->partitions);
+            buffer_printf(&n->example, SLICE_FMT "-%d: ", SLICE_ARG(topic->name), index);
+            offline_explain(img, topic, index, &n->example);
         }
     }
 }

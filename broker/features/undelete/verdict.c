@@ -9,14 +9,15 @@
 
 /* --- Replicas --- */
 
-static struct slice partition_problem(const struct image *img, const struct image_partition *p,
+static struct slice partition_problem(const struct image *img, const struct image_topic *topic,
                                       int32_t index, struct arena *arena)
 {
+    const struct image_partition *p = &topic->partitions[index];
     bool whole = false;
     int32_t silent = -1;
     FOR_EACH (r, p->reports, p->reports_count)
         whole = whole || (r->condition == LOG_WHOLE && partition_has_member(p, r->node_id));
-    if (whole && best_log(img, p, false) != NULL)
+    if (whole && best_log(img, topic, index, false) != NULL)
         return SLICE("");
     FOR_EACH (id, p->replicas, p->replicas_count)
         if (partition_find_report(p, *id) == NULL && image_find_broker(img, *id) != NULL &&
@@ -33,7 +34,7 @@ struct slice verdict_on_replicas(const struct image *img, const struct image_top
 {
     struct slice problem = SLICE("");
     for (int32_t i = 0; i < topic->partitions_count && problem.size == 0; i++)
-        problem = partition_problem(img, &topic->partitions[i], i, arena);
+        problem = partition_problem(img, topic, i, arena);
     return problem;
 }
 

@@ -109,7 +109,7 @@ static void offline_tell(struct why *w, const struct why_span *s)
         struct buffer b = {0};
         if (s->topic->partitions[i].leader >= 0 || count++ >= WHY_SHOWN)
             continue;
-        offline_explain(w->img, &s->topic->partitions[i], &b);
+        offline_explain(w->img, s->topic, i, &b);
         why_say(w, WHY_PROBLEM, "Partition %d has no leader, because " SLICE_FMT ".", i,
                 SLICE_ARG(buffer_slice(&b)));
         buffer_deinit(&b);

@@ -79,7 +79,7 @@ static int32_t elect_unclean(struct kit *k)
 static void expect_reason(struct kit *k, const char *text)
 {
     struct buffer said = {0};
-    offline_explain(kit_image(k), partition(k), &said);
+    offline_explain(kit_image(k), image_find_topic(kit_image(k), SLICE("t")), 0, &said);
     buffer_append(&said, "", 1);
     assert_string_equal((const char *)said.data, text);
     buffer_deinit(&said);
@@ -404,6 +404,25 @@ TEST(no_election_waits_for_the_report_of_a_hung_disk)
     assert_int_equal(KIT_RUN(&k, demote_broker, &c), ERR_NONE);
     assert_int_equal(partition(&k)->leader, 1);
     kit_deinit(&k);
+}
+
+/* Otherwise an unclean election would give up records whose report is on its way. */
+TEST(a_replica_beside_a_hung_folder_is_awaited)
+{
+    for (int32_t hung = 0; hung < 2; hung++) {
+        struct kit k;
+        struct buffer list = {0};
+        unreached_one_is_left(&k, false);
+        reports(&k, "3 whole 0-3000 0@0");
+        demotion_partitions_add(&list, image_find_topic(kit_image(&k), SLICE("t"))->id, hung);
+        struct demote_broker c = {
+            {2, epoch_of(&k, 2)},
+            {.kind = DEMOTION_STUCK, .partitions = buffer_slice(&list), .fails_over = true}};
+        assert_int_equal(KIT_RUN(&k, demote_broker, &c), ERR_NONE);
+        assert_int_equal(partition(&k)->leader, hung == 0 ? 1 : -1);
+        buffer_deinit(&list);
+        kit_deinit(&k);
+    }
 }
 
 TEST(a_partition_that_needs_a_hung_member_says_so)

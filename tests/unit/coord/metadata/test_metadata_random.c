@@ -293,8 +293,9 @@ static void check_subset(const struct image_partition *p, const int32_t *ids, in
     }
 }
 
-static void check_partition(const struct image *img, const struct image_partition *p)
+static void check_partition(const struct image *img, const struct image_topic *topic, int32_t index)
 {
+    const struct image_partition *p = &topic->partitions[index];
     assert_true(p->isr_count > 0);
     check_subset(p, p->isr, p->isr_count);
     check_subset(p, p->elr, p->elr_count);
@@ -328,7 +329,7 @@ static void check_partition(const struct image *img, const struct image_partitio
     for (int i = 0; i < p->unsure_count; i++)
         assert_true(partition_has_member(p, p->unsure[i]));
     /* An election that the reports allow is never left undone. */
-    assert_true(p->leader < 0 ? best_log(img, p, false) == NULL : p->reports_count == 0);
+    assert_true(p->leader < 0 ? best_log(img, topic, index, false) == NULL : p->reports_count == 0);
 }
 
 /* Epochs never decrease. They grow whenever the state that they cover changes. */
@@ -392,7 +393,7 @@ static void check_world(struct world *w)
     FOR_EACH (topic, img->topics, img->topics_count) {
         const struct image_topic *old = image_find_topic_by_id(w->before, (*topic)->id);
         for (int32_t i = 0; i < (*topic)->partitions_count; i++) {
-            check_partition(img, &(*topic)->partitions[i]);
+            check_partition(img, *topic, i);
             if (old != NULL && i < old->partitions_count)
                 check_step(&old->partitions[i], &(*topic)->partitions[i]);
         }

@@ -15,7 +15,7 @@ static void expect(struct kit *k, const char *wanted)
     struct buffer text = {0};
     const struct image_partition *p = kit_partition(k, "t", 0);
     assert_int_equal(p->leader, -1);
-    offline_explain(kit_image(k), p, &text);
+    offline_explain(kit_image(k), image_find_topic(kit_image(k), SLICE("t")), 0, &text);
     buffer_append(&text, "", 1);
     assert_string_equal((const char *)text.data, wanted);
     buffer_deinit(&text);
