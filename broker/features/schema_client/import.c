@@ -31,6 +31,11 @@ static bool settings_get(struct sr_session *s, struct sr_subject *subject)
         return false;
     subject->level = sr_text(config, "compatibilityLevel");
     subject->policy = sr_text(config, "compatibilityPolicy");
+    /* The target would refuse a policy that it lacks, and the level with it. */
+    if (subject->policy.size > 0 && names_find_word("STRICT,LENIENT", subject->policy) < 0) {
+        subject->other = SLICE("compatibilityPolicy");
+        subject->policy = SLICE_NULL;
+    }
     for (const struct json *it = config != NULL ? config->first : NULL; it != NULL; it = it->next)
         if (slice_equals_text(it->key, "normalize") && it->kind <= JSON_TRUE)
             subject->normalize = it->kind;

@@ -170,5 +170,10 @@ def test_an_import_gives_out_no_id_that_it_left_out(make_cluster):
     with other_registry({"/subjects": [], "/config": lenient}) as (url, _):
         schema(target, "import", url)
     assert target.get("/config") == lenient
+    unknown = {"compatibilityLevel": "FORWARD", "compatibilityPolicy": "LOGICAL"}
+    with other_registry({"/subjects": [], "/config": unknown}) as (url, _):
+        said = schema(target, "import", url, status=1)
+    assert target.get("/config") == {"compatibilityLevel": "FORWARD"}
+    assert "compatibilityPolicy is not copied" in said
     assert target.get("/subjects?deleted=true") == [":.c:kept"]
     assert target.register(":.c:new", '"float"') > gone and target.register("new", '"float"') > 9
