@@ -392,13 +392,17 @@ static int begin(struct creating *k)
                                                                         : STATUS_REFUSED;
 }
 
-/* A broker that is down or older goes on, which at worst costs the round. */
+/* It asks only the live brokers, because a frozen one would cost more time than the wait lasts. One
+ * that is older goes on, which at worst costs the round. */
 static void purges_hold(struct creating *k, int32_t wait_ms)
 {
     struct copy_metadata_request in = {.position = -1, .purges_wait_ms = wait_ms};
     struct copy_metadata_response out;
-    for (size_t i = 0; i < k->c->nodes.count; i++) {
-        struct lead broker = {.cluster = k->c, .leader = k->c->nodes.items[i].id};
+    struct metadata_response m;
+    if (!cluster_metadata_again(k->c, NULL, 0, &m))
+        return;
+    FOR_EACH (live, m.brokers, m.brokers_count) {
+        struct lead broker = {.cluster = k->c, .leader = live->node_id};
         (void)!lead_ask(&broker, API_COPY_METADATA, 0, &in, &k->c->arena, &out);
     }
 }

@@ -16,7 +16,8 @@
 #include "coord/database/point_file.h"
 #include "proto/base/clock.h"
 
-#define PART_BYTES (1 << 20)
+#define PART_BYTES         (1 << 20)
+#define PURGES_WAIT_MS_MAX 10000
 
 static bool is_secret(struct slice name)
 {
@@ -89,7 +90,8 @@ HANDLER(copy_metadata)
         out->error_code = ERR_BROKER_NOT_AVAILABLE;
         request_reply(req);
     } else if (in->position == -1) {
-        atomic_store(&req->node->purges_wait_until_ms, clock_monotonic_ms() + in->purges_wait_ms);
+        atomic_store(&req->node->purges_wait_until_ms,
+                     clock_monotonic_ms() + MIN(in->purges_wait_ms, PURGES_WAIT_MS_MAX));
         request_reply(req);
     } else if (in->position != 0 || !request_catch_up(req)) {
         bool trusted = req->conn->tls != NULL && access_is_checked(req) &&

@@ -78,12 +78,22 @@ static void run_again(struct request *req)
     handle_delete_records(req);
 }
 
+/* The offset -1 means the end. After a wait it would also take what was written meanwhile. */
+static bool may_wait(const struct delete_records_request *in)
+{
+    FOR_EACH (topic, in->topics, in->topics_count)
+        FOR_EACH (p, topic->partitions, topic->partitions_count)
+            if (p->offset == -1)
+                return false;
+    return true;
+}
+
 HANDLER(delete_records)
 {
     thread_assert(&NET);
     int64_t waited_ms = (clock_monotonic_us() - req->start_us) / 1000;
     if (clock_monotonic_ms() < atomic_load(&req->node->purges_wait_until_ms) &&
-        waited_ms < MIN(in->timeout_ms / 2, BACKUP_WAIT_MS_MAX)) {
+        waited_ms < MIN(in->timeout_ms / 2, BACKUP_WAIT_MS_MAX) && may_wait(in)) {
         request_when_any(req, BACKUP_LOOK_MS, run_again);
         return;
     }
