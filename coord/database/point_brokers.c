@@ -119,6 +119,12 @@ static bool brokers_write(sqlite3 *db, const struct succession *s)
                       "DELETE FROM brokers WHERE node_id=%d;"
                       "DELETE FROM endpoints WHERE node_id=%d;",
                       *id, *id);
+    for (int i = 0; i < 2 && s->gone.list.count > s->fresh.list.count; i++)
+        buffer_printf(&sql,
+                      "UPDATE %s SET value='%zu' WHERE name='min.insync.replicas'"
+                      " AND CAST(value AS INTEGER)>%zu;",
+                      i == 0 ? "configs" : "resource_configs", s->all.list.count,
+                      s->all.list.count);
     buffer_append(&sql, "COMMIT", sizeof("COMMIT"));
     bool ok = sqlite3_exec(db, (const char *)sql.data, NULL, NULL, NULL) == SQLITE_OK;
     buffer_deinit(&sql);

@@ -92,17 +92,34 @@ static int check_url(const struct coming *k, int found)
     return -EINVAL;
 }
 
+static int brokers_replace(struct coming *k)
+{
+    struct point_file *file = &k->m.file;
+    size_t count = k->options->brokers.list.count, thinned = 0;
+    FOR_EACH (log, file->logs.items, file->logs.count) {
+        size_t replicas = 1;
+        for (const char *at = log->replicas; *at != '\0'; at++)
+            replicas += *at == ',';
+        thinned += replicas > count;
+    }
+    int err = point_brokers_replace(k->m.path, file, k->options->brokers.list.items, count);
+    if (err != 0)
+        fprintf(stderr, "millrace: %s\n", file->reason);
+    else if (thinned > 0)
+        printf("Partitions that get fewer replicas: %zu. They get %zu, and a min.insync.replicas "
+               "above that is lowered.\n",
+               thinned, count);
+    return err;
+}
+
 /* A log goes to the first of its replicas that is restored, or else to each broker in turn. */
 static int assign_nodes(struct coming *k)
 {
     struct point_file *file = &k->m.file;
     const struct restore_options *o = k->options;
     bool known = true;
-    if (o->brokers.list.count > 0 &&
-        point_brokers_replace(k->m.path, file, o->brokers.list.items, o->brokers.list.count) != 0) {
-        fprintf(stderr, "millrace: %s\n", file->reason);
+    if (o->brokers.list.count > 0 && brokers_replace(k) != 0)
         return -EIO;
-    }
     FOR_EACH (id, o->nodes.list.count > 0 ? o->nodes.list.items : &k->node_id,
               MAX(o->nodes.list.count, (size_t)1))
         if (is_among(*id, file->brokers.items, file->brokers.count))
@@ -341,6 +358,19 @@ static void print_log(const struct coming *k, const struct rebuild *r)
                                                  : "the next records are missing");
 }
 
+/* A node's file does not tell which other brokers the cluster will have. */
+static void print_brokers(const struct coming *k)
+{
+    const struct point_file *file = &k->m.file;
+    if (k->options->take_over == NULL || k->options->brokers.list.count > 0 ||
+        file->brokers.count < 2)
+        return;
+    printf("The cluster needs the brokers");
+    FOR_EACH (id, file->brokers.items, file->brokers.count)
+        printf(" %d", *id);
+    printf(". If it gets fewer or others, restore with --brokers instead.\n");
+}
+
 static void print_summary(const struct coming *k)
 {
     const struct moment *m = &k->m;
@@ -368,6 +398,7 @@ static void print_summary(const struct coming *k)
         printf("Other records reach up to %s.\n", newest);
     if (longer > 0)
         printf("%" PRId64 " partitions have newer records from the tier's store.\n", longer);
+    print_brokers(k);
     if (k->options->dry_run)
         return;
     printf("Node %d is restored%s. ", k->node_id,

@@ -354,7 +354,9 @@ def test_fewer_or_other_brokers_serve_at_once(make_cluster, tmp_path):
     create(lost, url)
     lose_everything(lost)
     one = make_cluster(1)
-    come_back(one, url, "--brokers", 1)
+    assert "needs the brokers 1 2 3." in millrace("restore", one, 1, url, "--dry-run")
+    assert "fewer replicas: 1." in come_back(one, url, "--brokers", 1)
+    until(lambda: run("doctor", "-b", one.bootstrap()).returncode == 0, what="a content doctor")
     values += fill(one, "t", 10)
     assert values_of(one, "t") == [values] and committed(one, "billing", "t") == 3
     assert [list(p.replicas) for p in one.seen_by(1, "spread").values()] == [[1]] * 3
