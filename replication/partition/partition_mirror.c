@@ -421,8 +421,8 @@ int64_t partition_mirror_committed(const struct partition *p)
 {
     int64_t offset = p->high_watermark;
     bool jumped = offset <= log_start_offset(p->log);
-    /* The cut that began this epoch may have emptied a follower that had compacted further. */
-    bool unproved = p->config.log.compact_enabled && offset <= p->epoch_start_offset;
+    /* A follower may copy a compacted log anew: after a cut, or just as it joins the ISR. */
+    bool unproved = p->config.log.compact_enabled;
     /* Any new leader goes on at the store's end at least, which is 0 without a store. */
     if (!copies(p) || !(jumped || unproved) || offset <= p->tier.end_offset)
         return offset;

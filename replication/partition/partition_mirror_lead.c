@@ -149,6 +149,9 @@ static enum error_code cut_after_end(struct partition *p, int64_t offset,
 {
     if (offset >= log_end_offset(p->log))
         return cut_empty_epochs(p, fx);
+    /* Retention has passed that offset and emptied the store. A tier's start never goes back. */
+    if (partition_is_mirrored(p) && !partition_tier_has_records(p) && offset < p->tier.end_offset)
+        return anew(p, CUT_MIRROR_END, p->tier.end_offset, fx);
     return cut_at(p, (struct cut){CUT_MIRROR_END, .offset = offset}, log_start_offset(p->log),
                   "records after the mirror end are set aside", fx);
 }

@@ -416,6 +416,18 @@ LOG_TEST(a_promotion_waits_for_a_follower_that_the_cut_may_have_emptied)
     partition_free(p);
 }
 
+LOG_TEST(a_failback_below_the_start_of_an_empty_store_keeps_no_record)
+{
+    struct partition *p = leader_open(3);
+    for (int offset = 0; offset < 12; offset += 2)
+        source_sends(p, offset, -1, 0, false);
+    p->tier.start_offset = p->tier.end_offset = 8;
+    lead(p, 3, FAILS_BACK);
+    assert_int_equal(log_start_offset(p->log), 8);
+    assert_int_equal(log_end_offset(p->log), 8);
+    partition_free(p);
+}
+
 /* A new copy would begin after the store's end, and the store would keep its stale values. */
 LOG_TEST(a_stale_copy_with_records_in_its_store_stops)
 {
