@@ -98,6 +98,12 @@ bool compaction_may_remove(struct cluster *c, int64_t offset)
     e->may_lack = entry_is_marker(e) ? ripe
                                      : compaction_may_replace(c, offset) ||
                                            (e->value < 0 && ripe) || fate_of(c, offset) >= ABORTED;
+    /* Replicas of a mirror may have copied it before and after the source compacted it. */
+    if (!e->may_lack && c == c->w->passive && offset < history_end(c->w->active) &&
+        topic_is_mirrored(topic_of(c)) && compaction_may_remove(c->w->active, offset)) {
+        e->may_lack = true;
+        e->replaced = c->w->active->history.items[offset].replaced;
+    }
     return e->may_lack;
 }
 

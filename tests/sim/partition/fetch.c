@@ -60,6 +60,9 @@ static void follower_take(struct node *node)
     f->flies = false;
     enum error_code err = purges_follow(p, &f->answer, f->read.log.purges, &fx);
     COUNT(node->w, anew, fx.cut);
+    /* While a mirror's leader copies anew, a follower may begin again just as it joins the ISR. */
+    if (fx.cut && partition_is_mirrored(p) && node->c->cut_epoch >= 0)
+        node->agreed_epoch = -1;
     if (err == ERR_NONE && !fx.cut)
         err = partition_fetched(p, &f->answer, node->w->now_ms, &fx);
     if (f->answer.error_code == ERR_NONE && p->role == PARTITION_FOLLOWER)

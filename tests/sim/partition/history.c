@@ -4,6 +4,7 @@
  * It gets shorter only in a leader epoch that may cut, and in a mirror.
  */
 #include "proto/base/map.h"
+#include "replication/log/log_parts.h"
 #include "tests/sim/partition/world.h"
 
 #define RECORDS_MAX 3 /* of a batch */
@@ -309,6 +310,20 @@ static void transaction_end(struct node *node, int64_t id)
         marker_write(node, id, MAX(producer.epoch, c->history.items[at].header.producer_epoch));
 }
 
+/* An unclean election may lose a marker whose records only the store has. The transaction then
+ * hangs in a mirror, until an operator aborts it at the source. */
+static void hanging_abort(struct node *node)
+{
+    struct node *copy = leader_of(node->w->passive);
+    if (copy == NULL || node != leader_of(node->w->active) ||
+        log_end_offset(copy->p->log) != log_end_offset(node->p->log))
+        return;
+    const struct producers *ps = log_producers(copy->p->log);
+    FOR_EACH (txn, ps->txns.items, (ptrdiff_t)ps->txns.count)
+        if (txn->last_offset < 0 && txn->first_offset < log_start_offset(node->p->log))
+            marker_write(node, txn->producer_id, INT16_MAX - 1);
+}
+
 void producers_step(struct node *node)
 {
     struct world *w = node->w;
@@ -317,6 +332,8 @@ void producers_step(struct node *node)
         return;
     int number = draw(w, 20) == 0 ? FIRST_RARE + draw(w, PRODUCERS - FIRST_RARE) : draw(w, 4) - 1;
     bool transactional = number >= FIRST_TXN && number < FIRST_RARE;
+    if (w->plan.unclean && w->plan.mirrors && w->now_ms > FAULTS_UNTIL_MS + 40000)
+        hanging_abort(node);
     if (w->quiet || sealed) { /* a seal creates a mirror, and so changes the ids */
         int64_t first = draw(w, 2) == 0 ? node->c->first_id : node->c->old_id;
         transaction_end(node, first + FIRST_TXN + draw(w, FIRST_RARE - FIRST_TXN));

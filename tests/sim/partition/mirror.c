@@ -1,6 +1,7 @@
 /* The mirror: a leader that follows the other cluster, and an operator who changes the sides. */
 #include "broker/features/mirror/task/bounds.h"
 #include "replication/log/log_parts.h"
+#include "replication/log/log_purges.h"
 #include "tests/sim/partition/world.h"
 
 #define MIRROR SLICE("other")
@@ -61,7 +62,9 @@ static void need_serve(struct node *node, struct mirror_need need)
         if (!w->plan.unclean && !w->plan.compacts && w->deleted_offset == 0)
             fail(w, "%s stops, although its source has all records", node->name);
         w->mirror_stopped = w->mirror_stopped || (c == w->passive && node == leader_of(c));
-    } else {
+    } else if (node == leader_of(c) && need.kind == NEED_HISTORY && w->active->unclean_step > 0) {
+        w->mirror_stopped = true;      /* the source has other records where the log ends */
+    } else if (node == leader_of(c)) { /* the note of a replaced leader is refused */
         fail(w, "%s gives up the copy at %lld", node->name, (long long)need.offset);
     }
 }
@@ -128,6 +131,19 @@ static void mirror_take(struct node *node)
         check_leader(node);
 }
 
+/* As for any consumer, a new copy has to be done within delete.retention.ms. */
+static bool copy_is_too_slow(struct node *node, const struct node *source)
+{
+    struct world *w = node->w;
+    int64_t purges = log_purges(source->p->log).count + (head_of(source->c).version << 20);
+    if (!node->p->mirror.fresh) {
+        node->copy_began_ms = w->now_ms;
+        node->copy_purges = purges;
+    }
+    return w->plan.compacts && purges != node->copy_purges &&
+           w->now_ms - node->copy_began_ms > w->plan.config.log.delete_retention_ms;
+}
+
 void mirror_step(struct node *node)
 {
     struct node *source = leader_of(other_of(node->c));
@@ -145,7 +161,10 @@ void mirror_step(struct node *node)
         f->fetch = (struct follower_fetch){.fetch_offset = at.offset,
                                            .last_fetched_epoch = at.last_epoch,
                                            .leader_epoch = partition_leader_epoch(source->p)};
-        serve(source, READ_TO_HIGH_WATERMARK, f);
+        if (!copy_is_too_slow(node, source))
+            serve(source, READ_TO_HIGH_WATERMARK, f);
+        else if (node == leader_of(node->w->passive))
+            node->w->mirror_stopped = true;
     }
 }
 

@@ -193,6 +193,9 @@ static void elect_unclean(struct cluster *c)
     if (state_of(c)->leader < 0)
         return;
     trace(c->w, "%c has an unclean election", c->name);
+    int32_t own_epoch = topic_mirror_partition(topic_of(c), 0).own_epoch;
+    c->w->orphans_may_stay |=
+        c->nodes[state_of(c)->leader].agreed_epoch < MAX(c->cut_epoch, own_epoch);
     history_allow_cut(c);
     c->unclean_step = (int16_t)((c->w->now_ms - START_MS) / STEP_MS);
     c->w->promised_end = 0;

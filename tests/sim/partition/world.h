@@ -106,6 +106,8 @@ struct node {
     int32_t agreed_epoch; /* the leader epoch in which its log last agreed with the leader's */
     int64_t reading;      /* where its consumer goes on */
     struct flight follows, mirrors;
+    int64_t copy_began_ms,
+        copy_purges; /* of a mirror's new copy; how often the source had purged */
     struct compaction *compaction;
     int cleaner_pace; /* it begins a round in one of so many steps */
     int copy_pace;    /* likewise, it takes an answer while it is outside the ISR */
@@ -178,7 +180,7 @@ struct world {
     int64_t deleted_offset;           /* records below it were given up with good reason */
     int64_t line_cut_until_ms;        /* between the clusters */
     int64_t promised_end;             /* of the source at a planned promotion; 0 after any loss */
-    bool orphans_may_stay;            /* a failover came before all replicas had cut them */
+    bool orphans_may_stay;            /* a replica may have led before it had cut them */
     bool mirror_stopped;              /* for good, so the operator deletes its topic */
     int64_t *counters;
     char *failure;
