@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 COPIED_S = 1.0  # "usually less than a second"
 OFFSETS_S = 2.5  # they are copied each second, by a round of several questions
 POINT_S = 12.0  # a failover point is earlier by "at most 10 s plus the lag"
-UNTOLD_S = 2.5  # a failover "may not mention what that took in the last two seconds"
+UNTOLD_S = 3.0  # a failover "may not mention what that took in the last three seconds"
 
 Findings = Iterator[Finding]
 

@@ -104,6 +104,23 @@ static bool is_left_out(const struct image *img, const struct image_topic *topic
            !slice_equal(topic->mirror->reason, POINT_REASON);
 }
 
+/* A point names the queues that are here. Those of a new topic may not be yet. */
+static void queues_await(struct mirror_task *task)
+{
+    int32_t count;
+    const struct image_topic **topics = task_topics(task, MIRROR_COPYING, &count);
+    const struct mirror_facts_response *last = stored_read(task);
+    struct map known = {0};
+    bool all = true;
+    FOR_EACH (t, last != NULL ? last->topics : NULL, last != NULL ? last->topics_count : 0)
+        map_put(&known, MAP_KEY(t->topic_id), t);
+    FOR_EACH (topic, topics, count)
+        all = all && map_find(&known, MAP_KEY((*topic)->id)) != NULL;
+    map_deinit(&known);
+    if (!all && task_copies(task, "queues") && offsets_freshen(task))
+        (void)task_refresh(task);
+}
+
 static const struct mirror_facts_response *point_new(struct mirror_task *task,
                                                      const struct image_topic **topics,
                                                      int32_t count)
@@ -165,6 +182,8 @@ static const struct mirror_facts_response *point_next(struct mirror_task *task,
 void failover_point_advance(struct mirror_task *task, struct buffer *waiting)
 {
     int32_t count;
+    if (!slice_is_null(mirror_setting(task->mirror, MIRROR_CONSISTENT)) && waiting->size == 0)
+        queues_await(task);
     const struct image_topic **topics = task_topics(task, PAIR_FOLLOWS, &count);
     if (slice_is_null(mirror_setting(task->mirror, MIRROR_CONSISTENT)) || count == 0) {
         FOR_EACH (topic, topics, count)

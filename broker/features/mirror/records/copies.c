@@ -39,7 +39,7 @@ static void session_change(struct copy *c, struct source_session *to) ON(NET)
     if (from != NULL && from != to)
         fetcher_leave(from->fetcher, &c->key);
     mutex_lock(&owner(c)->lock);
-    if (from != NULL && c->heard_ms != NOT_HEARD)
+    if (from != NULL && c->heard_ms != NOT_HEARD && c->why == NULL)
         c->heard_ms = MAX(c->heard_ms, from->heard_ms);
     c->session = to;
     mutex_unlock(&owner(c)->lock);
@@ -100,15 +100,14 @@ void copy_say(struct copy *c, const char *fmt, ...)
     mutex_unlock(&owner(c)->lock);
 }
 
-void copy_heard(struct copy *c, int64_t end)
+void copy_heard(struct copy *c, int64_t end, int64_t told_ms)
 {
     struct mirrors *ms = owner(c);
-    int64_t now_ms = clock_monotonic_ms();
     mutex_lock(&ms->lock);
     c->source_end_offset = end;
-    c->heard_ms = now_ms;
+    c->heard_ms = told_ms;
     if (c->behind_ms == 0) {
-        c->behind_ms = c->sample_ms = now_ms;
+        c->behind_ms = c->sample_ms = told_ms;
         c->sample_offset = end;
     }
     mutex_unlock(&ms->lock);

@@ -311,7 +311,8 @@ static void copy_see(const struct copy *c, struct mirror_progress *out)
                       : c->session != NULL ? c->session->why
                                            : c->topic->mirror->why;
     int64_t now_ms = clock_monotonic_ms();
-    int64_t heard_ms = c->session != NULL && c->heard_ms != NOT_HEARD
+    /* An answer that leaves a partition out says that it has no news, unless it was refused. */
+    int64_t heard_ms = c->session != NULL && c->heard_ms != NOT_HEARD && c->why == NULL
                            ? MAX(c->session->heard_ms, c->heard_ms)
                            : c->heard_ms;
     snprintf(out->why, sizeof(out->why), "%s", why);

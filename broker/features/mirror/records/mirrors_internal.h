@@ -59,6 +59,7 @@ struct source_session {
     struct event *timer;
     struct arena arena; /* of the request that is out */
     int64_t number;     /* of that request; 0: none is out */
+    int64_t due_ms;     /* by then the source answers it, so later news is no newer */
     int64_t resume_ms;
     int64_t life; /* 1, and one more with each failure */
     bool unsure;  /* it has failed: Metadata must confirm its partitions first */
@@ -110,7 +111,7 @@ void copy_rest(struct copy *c, int64_t pause_ms) ON(NET);
 /* `fmt` may be NULL: nothing is wrong. */
 void copy_say(struct copy *c, const char *fmt, ...) ON(NET) PRINTF(2, 3);
 /* Notes what the source said of its offsets. */
-void copy_heard(struct copy *c, int64_t end) ON(NET);
+void copy_heard(struct copy *c, int64_t end, int64_t told_ms) ON(NET);
 /* Does what the partition needs, except NEED_START. */
 void copy_serve(struct copy *c, const struct mirror_need *need) ON(NET);
 /* The source's log starts there, and it has refused a fetch from c->at. */

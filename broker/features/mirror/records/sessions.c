@@ -30,12 +30,18 @@ struct out_of_range {
     VEC(struct copy *) copies;
 };
 
+/* When the source gave the answer that has just arrived. A link may have held it up. */
+static int64_t told_ms(const struct source_session *l)
+{
+    return MIN(clock_monotonic_ms(), l->due_ms);
+}
+
 static void session_say(struct source_session *l, const char *why)
 {
     mutex_lock(&l->mirror->all->lock);
     snprintf(l->why, sizeof(l->why), "%s", why);
     if (*why == '\0')
-        l->heard_ms = clock_monotonic_ms();
+        l->heard_ms = told_ms(l);
     mutex_unlock(&l->mirror->all->lock);
 }
 
@@ -52,6 +58,7 @@ static enum error_code take_step(void *arg, struct partition *p, struct partitio
 
 static void refused(struct copy *c, enum error_code err) ON(NET)
 {
+    copy_rest(c, err == ERR_OFFSET_NOT_AVAILABLE ? RETRY_MS / 10 : RETRY_MS);
     if (err == ERR_TOPIC_AUTHORIZATION_FAILED)
         copy_say(c, "the mirror's user may not read topic %.200s at the source", c->topic->name);
     else
@@ -61,7 +68,6 @@ static void refused(struct copy *c, enum error_code err) ON(NET)
                  err == ERR_UNKNOWN_TOPIC_ID || err == ERR_INCONSISTENT_TOPIC_ID ||
                  err == ERR_KAFKA_STORAGE_ERROR;
     c->leader = moved ? -1 : c->leader;
-    copy_rest(c, err == ERR_OFFSET_NOT_AVAILABLE ? RETRY_MS / 10 : RETRY_MS);
     if (moved)
         leaders_doubt(c->topic->mirror);
 }
@@ -95,7 +101,7 @@ static void identity_take(struct source_session *l, struct copy *c, struct fetch
     else
         c->known_in = l->life;
     if (err == ERR_NONE && has_batch) { /* an idle partition is in no later answer */
-        copy_heard(c, answer->high_watermark);
+        copy_heard(c, answer->high_watermark, told_ms(l));
         copy_say(c, NULL);
     }
 }
@@ -124,7 +130,7 @@ static void partition_take(struct source_session *l, struct copy *c,
     }
     enum error_code err = copy_step(l->mirror->all, &c->key, bytes > 0, take_step, &t);
     if (r->error_code == ERR_NONE && r->high_watermark >= 0)
-        copy_heard(c, r->high_watermark);
+        copy_heard(c, r->high_watermark, told_ms(l));
     fetcher_taken(l->fetcher, &c->key, bytes > 0 ? FETCHED_MOVED : FETCHED_NEWS,
                   clock_monotonic_ms());
     if (err == ERR_CORRUPT_MESSAGE)
@@ -207,10 +213,10 @@ static void answered(void *arg, const struct source_answer *a)
     bool takes = fetcher_answered(l->fetcher, number, err, r != NULL ? r->session_id : 0, now_ms);
     if (err != ERR_NONE)
         failed(l, a);
-    else
-        session_say(l, "");
     for (int32_t i = 0; takes && i < r->responses_count; i++)
         bytes += topic_take(l, number, a->version, &r->responses[i], &unknown);
+    if (err == ERR_NONE) /* only now, so that it does not count for a partition that was refused */
+        session_say(l, "");
     if (r != NULL && r->throttle_time_ms > 0)
         l->resume_ms = now_ms + MIN(r->throttle_time_ms, THROTTLE_MS_MAX);
     if (m->bytes_per_second > 0)
@@ -285,6 +291,7 @@ static bool request_send(struct source_session *l, const struct fetcher_request 
                         ? (int32_t)MIN(m->bytes_per_second / RATE_SHARES + 1, ANSWER_BYTES)
                         : ANSWER_BYTES;
     l->number = next->number;
+    l->due_ms = now_ms + WAIT_MS;
     struct source_request request = {.broker = l->broker,
                                      .connection_id = l->index,
                                      .api_key = API_FETCH,
