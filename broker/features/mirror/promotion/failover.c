@@ -18,23 +18,20 @@ struct losses {
 };
 
 static void losses_tell(struct mirror_task *task, const struct image_topic *topic,
-                        const struct progress *progress, const struct command_mirrored *cut,
-                        struct losses *sum)
+                        const struct progress *progress, bool cuts, struct losses *sum)
 {
-    int64_t lag = 0, lag_ms = 0, removed = 0;
+    int64_t lag = 0, lag_ms = 0;
     /* A topic that is not copied has not heard of the source's newer records. */
     bool copied = (MIRROR_BIT(topic->mirror->state) & MIRROR_COPYING) != 0 && !task_is_paused(task);
     bool known = copied;
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const struct mirror_progress_partition *p = progress_find(progress, topic->id, i);
         known = known && p != NULL && p->lag >= 0;
-        sum->uncounted = sum->uncounted || p == NULL;
         if (p == NULL)
             continue;
         lag += MAX(MIN(p->source_end - p->end, INT32_MAX), 0);
         lag_ms = MAX(lag_ms, p->lag_ms);
-        removed += cut != NULL ? MAX(p->end - cut->ends[i].offset, 0) : 0;
-        if (cut == NULL && p->stable < p->high_watermark)
+        if (!cuts && p->stable < p->high_watermark)
             task_note(task,
                       "Topic " SLICE_FMT
                       ", partition %d, has open transactions from offset %lld. They are "
@@ -42,7 +39,6 @@ static void losses_tell(struct mirror_task *task, const struct image_topic *topi
                       SLICE_ARG(topic->name), i, (long long)p->stable);
     }
     sum->lacking += lag;
-    sum->removed += removed;
     sum->unknown += !known;
     if (topic->mirror->state == MIRROR_STOPPED)
         task_note(task,
@@ -56,9 +52,6 @@ static void losses_tell(struct mirror_task *task, const struct image_topic *topi
                   " lacks %lld offsets that the source was known to have, and maybe more "
                   "of the last %.1f s.",
                   SLICE_ARG(topic->name), (long long)lag, (double)lag_ms / 1000);
-    if (removed > 0)
-        task_note(task, "Topic " SLICE_FMT " goes back by %lld offsets, which are set aside.",
-                  SLICE_ARG(topic->name), (long long)removed);
 }
 
 /* Topics that go back to the point, and those that keep all. */
@@ -80,7 +73,7 @@ static struct plan plan_make(struct mirror_task *task, const struct image_topic 
     progress_gather(task, topics, count, false, &progress);
     for (int32_t i = 0; i < count; i++) {
         bool cuts = point != NULL && p.ends[i].ends_count > 0;
-        losses_tell(task, topics[i], &progress, cuts ? &p.ends[i] : NULL, &p.losses);
+        losses_tell(task, topics[i], &progress, cuts, &p.losses);
         if (cuts) {
             p.ends[p.cut_count] = p.ends[i];
             p.cut[p.cut_count++] = topics[i];
@@ -94,21 +87,46 @@ static struct plan plan_make(struct mirror_task *task, const struct image_topic 
                       SLICE_ARG(topics[i]->name));
     }
     progress_deinit(&progress);
-    struct slice more =
-        p.losses.unknown == 0
-            ? SLICE("")
-            : arena_printf(&task->arena, " Topics that may lack any number more: %d.",
-                           p.losses.unknown);
-    task_note(
-        task,
-        "In all, %s%lld copied offsets are set aside, and %lld are known to be missing." SLICE_FMT,
-        p.losses.uncounted && point != NULL ? "at least " : "", (long long)p.losses.removed,
-        (long long)p.losses.lacking, SLICE_ARG(more));
     return p;
 }
 
-/* Once the topics are stopped, no later offset is copied, and consumers have no new records. */
-static bool go_back(struct mirror_task *task, const struct plan *p,
+/* Counts what is set aside now, and says the totals. */
+static void totals_tell(struct mirror_task *task, struct plan *p)
+{
+    struct losses *sum = &p->losses;
+    struct progress progress = {0};
+    sum->removed = 0;
+    sum->uncounted = false;
+    if (p->cut_count > 0)
+        progress_gather(task, p->cut, p->cut_count, false, &progress);
+    for (int32_t at = 0; at < p->cut_count; at++) {
+        int64_t removed = 0;
+        for (int32_t i = 0; i < p->ends[at].ends_count; i++) {
+            const struct mirror_progress_partition *here =
+                progress_find(&progress, p->cut[at]->id, i);
+            sum->uncounted = sum->uncounted || here == NULL;
+            removed += here != NULL ? MAX(here->end - p->ends[at].ends[i].offset, 0) : 0;
+        }
+        sum->removed += removed;
+        if (removed > 0)
+            task_note(task, "Topic " SLICE_FMT " goes back by %lld offsets, which are set aside.",
+                      SLICE_ARG(p->cut[at]->name), (long long)removed);
+    }
+    progress_deinit(&progress);
+    struct slice more =
+        sum->unknown == 0 ? SLICE("")
+                          : arena_printf(&task->arena, " Topics that may lack any number more: %d.",
+                                         sum->unknown);
+    task_note(
+        task,
+        "In all, %s%lld copied offsets are set aside, and %lld are known to be missing." SLICE_FMT,
+        sum->uncounted ? "at least " : "", (long long)sum->removed, (long long)sum->lacking,
+        SLICE_ARG(more));
+}
+
+/* Once the topics are stopped, no later offset is copied, and consumers have no new records. So
+ * only then is the count final. */
+static bool go_back(struct mirror_task *task, struct plan *p,
                     const struct mirror_facts_response *point)
 {
     struct change_mirrored c = {
@@ -117,6 +135,7 @@ static bool go_back(struct mirror_task *task, const struct plan *p,
     if (!task_wait(task) || !task_refresh(task))
         return false;
     brokers_await(task);
+    totals_tell(task, p);
     if (!failover_point_restore_offsets(task, point, p->cut, p->cut_count) || !task_refresh(task) ||
         !queue_starts_lower(task, p->ends, p->cut_count, point))
         return false;
@@ -140,6 +159,9 @@ bool sites_failover(struct mirror_task *task, const struct image_topic **topics,
         names[i] = topics[i]->name;
     (void)queue_marks_tell(task, (struct marks_scope){SLICE_NULL, names, count, SLICE("all")});
     struct plan p = plan_make(task, topics, count, point);
+    size_t said = task->findings.count;
+    totals_tell(task, &p);
+    size_t counted = task->findings.count;
     int64_t age_ms = point != NULL ? point->heard_ms - point->taken_ms : 0;
     if (age_ms > (how.point_age_ms_max > 0 ? how.point_age_ms_max : POINT_AGE_MS_MAX) &&
         (p.losses.removed > 0 || p.losses.uncounted))
@@ -154,6 +176,8 @@ bool sites_failover(struct mirror_task *task, const struct image_topic **topics,
         return true;
     LOG_WARN("failing over", "mirror=" SLICE_FMT " topics=%d consistent=%d", SLICE_ARG(task->name),
              count, how.consistent);
+    while (p.cut_count > 0 && counted > said)
+        vec_remove(&task->findings, --counted);
     if (p.cut_count > 0 && !go_back(task, &p, point))
         return false;
     if (p.whole_count > 0)
