@@ -3,6 +3,7 @@
 Two topics make the sites differ. One loses its oldest records, and one is deleted and created anew.
 Each site knows what the model expects it to have of them.
 """
+import math
 import re
 import time
 from collections.abc import Iterator
@@ -162,7 +163,10 @@ class Following:
                         if told.seen.get(name, 0) > cut)
             return
         aside = {name: site.set_aside(*name) for name in loss.cuts}
-        ends = {name: max([told.seen.get(name, 0), *(batch.end_offset for batch in aside[name])])
+        # A leader that has failed may set aside more than was committed, and than the next has.
+        is_exact = not any(harm.overlaps(told.asked_at, math.inf) for harm in site.story.harms)
+        ends = {name: max([told.seen.get(name, 0),
+                           *(batch.end_offset for batch in aside[name] if is_exact)])
                 for name in loss.cuts}
         yield from rules.counted("failover", r"goes back by (\d+)", told.text, loss.cuts, ends,
                                  aside)
