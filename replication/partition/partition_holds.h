@@ -36,3 +36,6 @@ struct hold partition_hold(const struct partition *p, enum deletion what);
 struct hold partition_hold_to_tell(const struct partition *p);
 /* The log cannot be cut below this offset, because objects never change. */
 int64_t partition_fixed_end(const struct partition *p);
+
+/* How far the log on the disk may be compacted. */
+int64_t partition_compactable_end(struct partition *p);

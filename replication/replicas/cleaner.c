@@ -73,10 +73,9 @@ static void consider(void *arg, struct replica *r)
     mutex_lock(&r->lock);
     (void)may_purge(choice->cleaner, r); /* it notes since when a replica is down */
     struct log *log = moves(r) ? NULL : replica_log(r);
-    double ratio = log != NULL
-                       ? log_dirty_ratio(log, choice->now_ms,
-                                         partition_hold(r->partition, DELETE_ON_DISK).offset)
-                       : -1;
+    double ratio =
+        log != NULL ? log_dirty_ratio(log, choice->now_ms, partition_compactable_end(r->partition))
+                    : -1;
     mutex_unlock(&r->lock);
     if (ratio < 0 || ratio <= choice->ratio)
         return;
@@ -139,8 +138,8 @@ static int compact_replica(struct cleaner *cleaner, struct replica *r, int64_t n
     struct log *log = replica_log(r);
     options.keeps_tombstones = !may_purge(cleaner, r);
     if (log != NULL)
-        work.compaction = compaction_begin(log, &options, now_ms,
-                                           partition_hold(r->partition, DELETE_ON_DISK).offset);
+        work.compaction =
+            compaction_begin(log, &options, now_ms, partition_compactable_end(r->partition));
     mutex_unlock(&r->lock);
     if (work.compaction == NULL)
         return -ECANCELED;

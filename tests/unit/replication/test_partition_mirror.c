@@ -3,6 +3,7 @@
 
 #include "replication/log/log_purges.h"
 #include "replication/log/log_tail.h"
+#include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_mirror.h"
 #include "replication/partition/partition_purges.h"
@@ -125,6 +126,29 @@ static struct partition *leader_with_transactions(void)
     for (int64_t id = 0; id < 3; id++)
         source_sends(p, 2 * id, id, 0, true);
     return p;
+}
+
+LOG_TEST(compaction_stops_before_a_transaction_that_was_open_at_the_failover_point)
+{
+    struct partition *p = leader_open(3);
+    struct partition_mirroring m = {
+        .writers = WRITERS_SOURCE, .consistent = true, .holds = true, .held_offset = 6};
+    struct buffer marker = {0};
+    for (int offset = 0; offset < 6; offset += 2)
+        source_sends(p, offset, offset == 2 ? 1 : -1, 0, offset == 2);
+    lead(p, 3, m);
+    p->high_watermark = 6;
+    (void)partition_compactable_end(p);
+    batch_build_control(&marker, 1, 0, &(struct control_record){CONTROL_COMMIT, 0}, 1);
+    batch_set_offset_and_epoch(marker.data, 6, 0);
+    assert_int_equal(log_append_as_follower(p->log, buffer_slice(&marker), 1), ERR_NONE);
+    p->high_watermark = 7;
+    assert_int_equal(partition_hold(p, DELETE_ON_DISK).offset, 6);
+    assert_int_equal(partition_compactable_end(p), 2);
+    p->state.mirror.held_offset = 7;
+    assert_int_equal(partition_compactable_end(p), 7);
+    buffer_deinit(&marker);
+    partition_free(p);
 }
 
 static void lose(struct partition *p, int64_t offset, int64_t end_offset)
