@@ -95,9 +95,12 @@ def _is_excused(story: Story, write: Write) -> bool:
     leader may have been alone with the record until the cluster was whole again. Then a stop or a
     move may also have given up waiting, as guarantees.md says."""
     whole_at = max((at for at in story.whole_at if at <= write.sent_at), default=0)
+    # Slow disks may queue up syncs for as long as they are slow.
+    copied_at = NOTICED_S + max([write.acked_at, *(
+        harm.ended_at for harm in story.harms
+        if harm.kind == "slow" and harm.overlaps(write.sent_at, write.acked_at + NOTICED_S))])
     harms = [harm for harm in story.harms if harm.kind not in MILD
-             and harm.overlaps(max(whole_at, write.sent_at - CAUGHT_UP_S),
-                               write.acked_at + NOTICED_S)]
+             and harm.overlaps(max(whole_at, write.sent_at - CAUGHT_UP_S), copied_at)]
     if any(_has_failed(harm, write) for harm in harms):
         return True
     whole_again = min((at for at in story.whole_at if at > write.acked_at + NOTICED_S),

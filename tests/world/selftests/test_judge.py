@@ -48,6 +48,8 @@ def test_a_partition_must_take_writes_while_it_can(harms, pause_s, min_isr, is_f
     ([("kill", 2, 20, 30)], True),
     ([("kill", 1, 25, 30)], True),  # the followers had time enough
     ([("kill", 1, 20.1, 30)], False),
+    ([("slow", 2, 10, 24), ("power", 1, 25, 30)], False),
+    ([("slow", 2, 10, 22), ("power", 1, 25, 30)], True),
     ([("isolate", 1, 19, 30)], False),
     ([("pause", 2, 10, 40), ("kill", 1, 25, 30)], False),
 ])
