@@ -71,6 +71,14 @@ int64_t self_wall_ms(struct self *s)
     return wall_ms;
 }
 
+int64_t self_second_ms(struct self *s)
+{
+    mutex_lock(&s->clock_lock);
+    int64_t wall_ms = node_clock_second_ms(&s->clock, clock_monotonic_ms(), clock_wall_ms());
+    mutex_unlock(&s->clock_lock);
+    return wall_ms;
+}
+
 int64_t self_stamp_ms(struct self *s)
 {
     mutex_lock(&s->clock_lock);

@@ -65,6 +65,8 @@ enum read_right self_reading(const struct self *s);
 void self_hear_time(struct self *s, struct clock_vote vote);
 /* The wall clock, or the majority's time if the wall clock is far from that. */
 int64_t self_wall_ms(struct self *s);
+/* See node_clock_second_ms(). */
+int64_t self_second_ms(struct self *s);
 /* The time for the metadata. It is self_wall_ms(), but a jump takes effect only after an hour. */
 int64_t self_stamp_ms(struct self *s);
 /* The time by which stored things expire. */

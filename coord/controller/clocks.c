@@ -1,6 +1,8 @@
 /* See clocks.h. The clocks are kept sorted, so those that agree are neighbours. */
 #include "coord/controller/clocks.h"
 
+#include <stdlib.h>
+
 #define WALL_MS_MAX (INT64_MAX / 4) /* sums and differences of smaller times cannot overflow */
 
 void clocks_deinit(struct clocks *c)
@@ -27,6 +29,15 @@ void clocks_hear(struct clocks *c, int32_t node_id, int64_t wall_ms, int64_t now
     while (at < c->heard.count && c->heard.items[at].ahead_ms < clock.ahead_ms)
         at++;
     vec_insert(&c->heard, at, clock);
+}
+
+int64_t clocks_farthest_ms(const struct clocks *c, int64_t wall_ms, int64_t now_ms)
+{
+    int64_t own_ms = MAX(MIN(wall_ms, WALL_MS_MAX), (int64_t)0), farthest_ms = own_ms;
+    FOR_EACH (clock, c->heard.items, c->heard.count)
+        if (clock->told && llabs(now_ms + clock->ahead_ms - own_ms) > llabs(farthest_ms - own_ms))
+            farthest_ms = now_ms + clock->ahead_ms;
+    return farthest_ms;
 }
 
 struct clock_vote clocks_vote(const struct clocks *c, const struct image *img, int64_t now_ms)

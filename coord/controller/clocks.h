@@ -36,4 +36,6 @@ void clocks_deinit(struct clocks *c);
 void clocks_activate(struct clocks *c, int64_t now_ms);
 /* Notes a node's wall clock, or CLOCK_NOT_TOLD. */
 void clocks_hear(struct clocks *c, int32_t node_id, int64_t wall_ms, int64_t now_ms);
+/* The time of the clock that differs most from `wall_ms`. */
+int64_t clocks_farthest_ms(const struct clocks *c, int64_t wall_ms, int64_t now_ms);
 struct clock_vote clocks_vote(const struct clocks *c, const struct image *img, int64_t now_ms);

@@ -7,8 +7,9 @@
 #define CLOCK_FAR_MS (60 * 1000) /* clocks that differ by more do not agree */
 
 struct clock_vote {
-    /* How many clocks agree on `wall_ms`. 0: they are no majority. -1: the controller runs older
-     * software, which compares no clocks. */
+    /* How many clocks agree on `wall_ms`. 0: there is no majority, and `wall_ms` is the time that
+     * differs most from the broker's. -1: the controller runs older software, which compares no
+     * clocks. */
     int32_t clocks;
     int64_t wall_ms;
 };

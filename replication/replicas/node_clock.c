@@ -11,8 +11,12 @@ void node_clock_hear(struct node_clock *c, struct clock_vote vote, int64_t now_m
 {
     if (vote.clocks < 0 || MUTANT(MUTANT_OWN_CLOCK_DECIDES))
         vote = (struct clock_vote){1, wall_ms};
-    if (vote.clocks == 0 || vote.wall_ms < 0 || vote.wall_ms > WALL_MS_MAX)
+    if (vote.wall_ms < 0 || vote.wall_ms > WALL_MS_MAX)
         return;
+    if (vote.clocks == 0) {
+        c->other_ahead_ms = vote.wall_ms > 0 ? vote.wall_ms - now_ms : 0;
+        return;
+    }
     c->majority_ahead_ms = vote.wall_ms - now_ms;
     if (c->best == CLOCK_COMPARED || (c->best == CLOCK_ALONE && vote.clocks == 1))
         return;
@@ -41,6 +45,13 @@ bool node_clock_agrees(const struct node_clock *c, int64_t now_ms, int64_t wall_
 int64_t node_clock_wall_ms(const struct node_clock *c, int64_t now_ms, int64_t wall_ms)
 {
     return is_far(c, now_ms, wall_ms) ? now_ms + c->majority_ahead_ms : wall_ms;
+}
+
+int64_t node_clock_second_ms(const struct node_clock *c, int64_t now_ms, int64_t wall_ms)
+{
+    if (c->best == CLOCK_UNCHECKED && c->other_ahead_ms != 0)
+        return now_ms + c->other_ahead_ms;
+    return node_clock_wall_ms(c, now_ms, wall_ms);
 }
 
 int64_t node_clock_stamp_ms(struct node_clock *c, int64_t now_ms, int64_t wall_ms)

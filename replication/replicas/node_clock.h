@@ -18,6 +18,7 @@
 struct node_clock {
     enum { CLOCK_UNCHECKED, CLOCK_ALONE, CLOCK_COMPARED } best; /* the best vote so far */
     int64_t majority_ahead_ms; /* the majority's time minus the monotonic clock */
+    int64_t other_ahead_ms;    /* likewise another node's, while there is no majority; or 0 */
     struct age_clock age, stamps;
 };
 
@@ -32,5 +33,8 @@ bool node_clock_agrees(const struct node_clock *c, int64_t now_ms, int64_t wall_
 int64_t node_clock_wall_ms(const struct node_clock *c, int64_t now_ms, int64_t wall_ms);
 /* The same without jumps, for times that are stored in the metadata. */
 int64_t node_clock_stamp_ms(struct node_clock *c, int64_t now_ms, int64_t wall_ms);
+/* A second opinion, before something is refused for its time: node_clock_wall_ms(), or another
+ * node's time as long as the majority's is not known. */
+int64_t node_clock_second_ms(const struct node_clock *c, int64_t now_ms, int64_t wall_ms);
 /* The time that decides how old things are. */
 struct age node_clock_age(struct node_clock *c, int64_t now_ms, int64_t wall_ms);

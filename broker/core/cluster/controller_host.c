@@ -233,6 +233,8 @@ static void compare_clocks(struct controller_host *h, const struct broker_hello_
     clocks_hear(&h->clocks, in->node_id, in->wall_ms, now_ms);
     struct clock_vote vote =
         img != NULL ? clocks_vote(&h->clocks, img, now_ms) : (struct clock_vote){0};
+    if (vote.clocks == 0)
+        vote.wall_ms = clocks_farthest_ms(&h->clocks, in->wall_ms, now_ms);
     mutex_unlock(&h->lock);
     image_unref(img);
     out->clocks = vote.clocks;

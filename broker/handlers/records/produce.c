@@ -197,7 +197,7 @@ static void check(struct request *req, struct replica *r, size_t inflated_max,
     /* Producers give up after this error, so one wrong clock must not cause it. The majority's time
      * comes second, because it is late by a heartbeat when all clocks are corrected at once. */
     if (c->err == ERR_INVALID_TIMESTAMP && !MUTANT(MUTANT_OWN_CLOCK_REFUSES))
-        check_at(req, self_wall_ms(self), scratch, c);
+        check_at(req, self_second_ms(self), scratch, c);
 }
 
 /* `c` has been checked if it has a batch. */

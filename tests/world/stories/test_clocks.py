@@ -2,6 +2,7 @@
 import contextlib
 import json
 import sqlite3
+import time
 
 import metrics
 from commands import run_program
@@ -127,3 +128,20 @@ def test_cluster_of_two_expires_records_also_while_one_is_down(make_cluster):
     cluster.await_leader("old", other_than=3 - left)
     write(cluster, "old", 0, age_ms=MONTH_S * 1000)
     until(lambda: first_offset(cluster, left, "old", 0) == 2)
+
+
+def test_a_wrong_clock_refuses_no_record_while_the_clocks_have_no_majority(cluster):
+    cluster.create_on("plain", [3], min_insync_replicas="1")
+    for node in 1, 2, 3:
+        cluster.stop(node)
+    cluster.set_clock(3, -7200)
+    cluster.start_only(2)
+    cluster.start(3)
+    cluster.await_leader("plain")
+    until(lambda: cluster.active(3) == {2, 3})
+    time.sleep(2)  # the controller's next answer
+    assert agrees(cluster, 3) == 0
+    with cluster.connect(3) as conn:
+        errors = [api.produce(conn, "plain", batch([b"x"], timestamps=[now_ms() + ahead_ms])).error
+                  for ahead_ms in (0, 86_400_000)]
+    assert errors == [0, INVALID_TIMESTAMP]
