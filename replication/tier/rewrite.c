@@ -78,7 +78,8 @@ static int filter_batch(void *arg, struct slice batch, const struct batch_header
     g->changed = g->changed || !slice_equal(rest, batch);
     if (err != 0 || rest.size == 0)
         return err;
-    if (batch_header_decode(rest, &kept) == 0 && kept.records_count > 0)
+    if (batch_header_decode(rest, &kept) == 0 &&
+        (kept.records_count > 0 || batch_next_offset(h) != g->filter.keep_end_offset))
         return add(g, rest);
     buffer_append_slice(&g->last, rest);
     return 0;

@@ -144,6 +144,7 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_txn 1798140619502              an offline replica keeps other disks from being harmed
 #   sim_txn 1798141313179              a batch that waited for the metadata finds a failed disk
 #   sim_partition 2372                 a later leader ends before the end of a first copy
+#   sim_partition 1798614634354        a follower misses a lost range, and the leader compacts it
 #   sim_flush 1798547838054            a full disk tears the journal's header
 #   sim_flush 1798547838539            a truncation syncs a file whose flush has just failed
 #   sim_quorum 100086                  a node is sent entries that it has only in its snapshot
@@ -155,7 +156,7 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_txn-1797510919494 sim_txn-1798140619502 sim_txn-1798141313179 sim_quorum-100086
              sim_quorum-100187 sim_quorum-1797508981292 sim_quorum-1798143568346
              sim_quorum-1810000002676 sim_flush-1798547838054 sim_flush-1798547838539
-             sim_partition-2372)
+             sim_partition-2372 sim_partition-1798614634354)
   string(REPLACE "-" ";" both ${pair})
   list(GET both 0 program)
   list(GET both 1 seed)

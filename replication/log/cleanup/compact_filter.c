@@ -105,6 +105,12 @@ int compact_filter_batch(struct compact_filter *f, struct slice batch, const str
                          struct buffer *out, struct aborted_txn *aborted)
 {
     *aborted = (struct aborted_txn){.producer_id = -1};
+    /* A mirror has filled lost offsets with it; an emptied batch has no base timestamp. By it a
+     * follower finds that it has other batches there (partition_compare.h). */
+    if (h->records_count == 0 && !batch_has_producer(h) && h->base_timestamp >= 0) {
+        buffer_append_slice(out, batch);
+        return 0;
+    }
     bool control = batch_is_control(h);
     bool discardable =
         control ? compact_txns_control(f->txns, h, batch, aborted) : compact_txns_data(f->txns, h);
