@@ -98,6 +98,8 @@ class Following:
             lacks[:] = [name for name, end in wanted.items() if found.ends.get(name, -1) < end]
             if found.starts.get((TRIMMED, 0), -1) < copy.trimmed_to:
                 lacks.append("the start")
+            if not lacks:  # a copied offset waits for its records
+                lacks.extend(text for _, text in self._of_renewed(copy, RENEWED, copy.renewals))
             return not lacks
 
         def is_following() -> bool:
