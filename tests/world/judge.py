@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from clients import Write
 from clients.findings import Finding
-from plan import MILD, Plan
+from plan import DISKS, MILD, Plan
 from story import Harm, Partition, Story
 
 ONE_HARM_S = 5.0  # what one harm may cost a cluster that has recovered from all others
@@ -14,6 +14,8 @@ RECOVERY_S = 10.0  # what anything else may cost, from the last begin or end of 
 CAUGHT_UP_S = 6.0  # a replica that has been well for so long has everything
 CRASHES = ("kill", "power", "eio")
 NOTICED_S = 2.0  # a record reaches the followers within this time
+LEASE_S = 0.75
+STILL_HEARD = (*DISKS, "slow", "closed", "unreached", "mute", "cut", "oneway", "lossy")
 
 
 def _replica_sets(story: Story, partition: Partition, start: float, end: float) -> list[set[int]]:
@@ -117,6 +119,13 @@ def needless_losses(story: Story, lost: list[Write]) -> Iterator[Finding]:
         yield Finding("needless-loss", f"at {story.clock(first.acked_at)}, node {first.broker} "
                       f"acknowledged offset {first.offset} of {first.topic}-{first.partition}, and "
                       f"did not fail. {len(needless)} such records are lost")
+
+
+def may_be_outdated(story: Story, broker: int, at: float, outdated_for_s: float) -> bool:
+    """A half-broken leader is replaced while its lease runs, as guarantees.md says."""
+    return outdated_for_s <= LEASE_S and any(
+        harm.kind in STILL_HEARD and broker in harm.nodes() and harm.overlaps(at - LEASE_S, at)
+        for harm in story.harms)
 
 
 def is_crash(status: int | None, last_words: str) -> bool:

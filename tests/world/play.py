@@ -1,4 +1,5 @@
 """Plays one seed. `enter` starts this with the options as JSON, and it prints its result so."""
+import functools
 import gc
 import hashlib
 import itertools
@@ -58,7 +59,7 @@ class Play:
                 is_whole = self._await_whole(WHOLE_S)
         self.story.tell("the clients end")
         findings = list(judge.stalls(self.plan, self.story, self.clients.writes, time.monotonic()))
-        findings += self.clients.finish()
+        findings += self.clients.finish(functools.partial(judge.may_be_outdated, self.story))
         self.story.findings += [*findings,
                                 *judge.needless_losses(self.story, self.clients.lost_acks1)]
         if is_whole:

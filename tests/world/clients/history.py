@@ -2,6 +2,7 @@
 
 All times are seconds of the monotonic clock.
 """
+import time
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
 
@@ -43,6 +44,7 @@ class End(NamedTuple):
     broker: int
     offset: int
     known_offset: int  # Partition.committed_end when the question was sent
+    asked_at: float = 0
 
 
 @dataclass(eq=False)
@@ -57,6 +59,7 @@ class Partition:
     reads: list[Read] = field(default_factory=list)
     ends: list[End] = field(default_factory=list)
     committed_end: int = 0  # the highest offset that a client knows to be committed, plus one
+    ends_known_at: dict[int, float] = field(default_factory=dict)  # each value of committed_end
     log: list[Record] | None = None  # what was read back at the end
 
     def __str__(self) -> str:
@@ -68,6 +71,12 @@ class Partition:
 
     def note_committed(self, end_offset: int) -> None:
         self.committed_end = max(self.committed_end, end_offset)
+        self.ends_known_at.setdefault(self.committed_end, time.monotonic())
+
+    def outdated_for_s(self, end: End) -> float:
+        """For how long a higher end had been known when the question was sent."""
+        return max((end.asked_at - at for offset, at in self.ends_known_at.items()
+                    if offset > end.offset), default=0)
 
 
 @dataclass(eq=False)

@@ -1,4 +1,5 @@
 """Consumers without a group."""
+import time
 from struct import pack
 from typing import NamedTuple
 
@@ -108,7 +109,7 @@ class EndWatcher(Client):
         body = pack(">ib", -1, 0) + array([string(self.partitions[0].topic) + wanted])
         while not self.shared.is_ending:
             self.pause(self.rng.uniform(0.3, 1.2))
-            known = [p.committed_end for p in self.partitions]
+            known, asked_at = [p.committed_end for p in self.partitions], time.monotonic()
             try:
                 answer = self.call(self.broker, LIST_OFFSETS, body)
             except Lost:
@@ -119,7 +120,8 @@ class EndWatcher(Client):
                 self.expect(LIST_OFFSETS, self.broker, error,
                             errors.READ_AGAIN | {errors.REQUEST_TIMED_OUT})
                 if not error:
-                    self.partitions[index].ends.append(End(self.broker, offset, known[index]))
+                    end = End(self.broker, offset, known[index], asked_at)
+                    self.partitions[index].ends.append(end)
                     self.partitions[index].note_committed(offset)
                     self.count("ends")
 

@@ -2,7 +2,7 @@
 import random
 import time
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 
 from . import checks
@@ -146,8 +146,10 @@ class Clients:
         for writer in writers:
             writer.thread.join()
 
-    def finish(self) -> list[Finding]:
-        """Lets the clients end their work, reads everything back, and checks it."""
+    def finish(self, may_be_outdated: Callable[[int, float, float], bool] = lambda *_: False
+               ) -> list[Finding]:
+        """Lets the clients end their work, reads everything back, and checks it. The argument gets
+        a broker, a time, and for how long the end that it told then had been outdated."""
         shared = self._shared
         shared.is_ending = True
         self._await(self._writers + self._bursts)
@@ -160,6 +162,9 @@ class Clients:
         self._directory.is_halted = True
         shared.doubt.set()
         self._directory.thread.join()
+        for p in (p for topic in shared.topics.values() for p in topic):
+            p.ends = [end for end in p.ends if end.offset >= end.known_offset
+                      or not may_be_outdated(end.broker, end.asked_at, p.outdated_for_s(end))]
         return _shortened([*self._check(), *shared.findings])
 
     def summary(self) -> dict[str, int]:
