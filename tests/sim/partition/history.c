@@ -8,6 +8,8 @@
 #include "tests/sim/partition/world.h"
 
 #define RECORDS_MAX 3 /* of a batch */
+#define UNKNOWN_ENTRY                                                                              \
+    ((struct entry){UNKNOWN, .header.producer_id = -1, .timestamp = -1, .may_lack = true})
 
 /* --- Entries --- */
 
@@ -109,7 +111,7 @@ static struct entry missing_entry(struct node *node, int64_t offset,
                                   const struct batch_header *next)
 {
     struct cluster *c = node->c, *source = &c->w->clusters[c == &c->w->clusters[0]];
-    struct entry e = {UNKNOWN, .header.producer_id = -1, .timestamp = -1};
+    struct entry e = UNKNOWN_ENTRY;
     if (!copies(node) && c->cut_epoch < 0 && !c->w->plan.mirrors)
         fail(c->w, "%s leads, and lacks offset %lld", node->name, (long long)offset);
     if (copies(node) && offset >= log_start_offset(node->p->log) && offset < history_end(source) &&
@@ -117,6 +119,8 @@ static struct entry missing_entry(struct node *node, int64_t offset,
          source->history.items[offset].header.leader_epoch == next->leader_epoch)) {
         e = source->history.items[offset];
         e.replaced = compaction_may_replace(source, offset);
+        /* After a failover before its marker, a later commit of its producer is not for it. */
+        e.marker_lost |= e.kind == RECORD && fate_of(source, offset) == ABORTED;
     }
     e.may_lack = true;
     return e;
@@ -160,6 +164,17 @@ void history_allow_cut(struct cluster *c)
     c->cut_epoch = state_of(c)->leader_epoch;
 }
 
+/* A log's epochs ascend. So what the leader has deleted is not what later epochs wrote there. */
+static void deleted_forget(struct node *node)
+{
+    struct cluster *c = node->c;
+    int64_t start = log_start_offset(node->p->log);
+    int32_t first = start < log_end_offset(node->p->log) ? log_epoch_at(node->p->log, start) : -1;
+    for (int64_t at = head_of(c).end_offset; first >= 0 && at < MIN(start, history_end(c)); at++)
+        if (c->history.items[at].header.leader_epoch > first)
+            c->history.items[at] = UNKNOWN_ENTRY;
+}
+
 /* The history ends where the new leader's log ends or differs. */
 static void history_cut(struct node *node)
 {
@@ -167,6 +182,8 @@ static void history_cut(struct node *node)
     struct buffer bytes = {0};
     struct batch_header h;
     int64_t end = MIN(log_start_offset(node->p->log), history_end(c));
+    if (c->unclean_step > 0)
+        deleted_forget(node);
     while (batch_at(node, end, &bytes, &h) && history_has(c, buffer_slice(&bytes), &h))
         end = batch_next_offset(&h);
     buffer_deinit(&bytes);

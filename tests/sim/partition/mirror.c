@@ -365,9 +365,19 @@ const char *mirror_unfinished(struct world *w)
     return NULL;
 }
 
+/* A store keeps the outcome of a transaction whose marker an unclean election has lost. The other
+ * cluster goes by the next marker of that producer. */
+static void lost_markers_share(struct cluster *c, struct cluster *source)
+{
+    int64_t end = MIN(head_of(c).end_offset, MIN(history_end(c), history_end(source)));
+    for (int64_t at = 0; c->unclean_step > 0 && at < end; at++)
+        source->history.items[at].marker_lost |= c->history.items[at].marker_lost;
+}
+
 void mirror_check_end(struct world *w)
 {
     struct cluster *c = w->passive;
+    lost_markers_share(c, w->active);
     FOR_EACH (node, c->nodes, NODES) {
         if (!hosts(node))
             continue;
