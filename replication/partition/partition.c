@@ -11,6 +11,7 @@
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_purges.h"
 #include "replication/partition/partition_tier.h"
+#include "replication/partition/tier_epochs.h"
 
 #include <stdlib.h>
 
@@ -451,10 +452,15 @@ enum error_code partition_read_within(struct partition *p, int64_t offset,
         out->log.purges = purges_of_refusal(p);
         return ERR_NONE;
     }
-    /* For a mirror, an epoch before all that are known here ends where the first of them begins. */
+    /* For a mirror, an epoch before all on this disk ends where the store says, or else where the
+     * first of them begins. */
     int64_t begin = log_first_epoch_start(p->log);
     if (upto != READ_TO_LOG_END && last_fetched_epoch >= 0 && out->diverging_epoch < 0 &&
         begin >= 0) {
+        out->diverging = tier_epochs_diverge(p, last_fetched_epoch, offset, &out->diverging_epoch,
+                                             &out->diverging_end_offset);
+        if (out->diverging)
+            return ERR_NONE;
         out->diverging = offset > MAX(begin, log_start_offset(p->log));
         if (out->diverging)
             return partition_epoch_end(p, last_fetched_epoch, &out->diverging_epoch,

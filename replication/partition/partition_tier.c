@@ -8,6 +8,7 @@
 #include "replication/log/log_parts.h"
 #include "replication/log/log_tail.h"
 #include "replication/partition/partition_internal.h"
+#include "replication/partition/tier_epochs.h"
 
 /* Of the head (../tier/index.h): what stands before the number of its epochs, the size of an epoch,
  * and how far an entry's time is from that entry's end. */
@@ -46,6 +47,29 @@ int64_t partition_tier_newest_ms(const struct partition *p)
         head.size <= HEAD_COUNTS_SIZE + 1 + (size_t)head.data[HEAD_COUNTS_SIZE] * HEAD_EPOCH_SIZE)
         return 0;
     return (int64_t)wire_load(head.data + head.size - ENTRY_TIME_BACK, 8);
+}
+
+bool tier_epochs_diverge(const struct partition *p, int32_t asked, int64_t offset, int32_t *epoch,
+                         int64_t *end_offset)
+{
+    struct slice head = p->tier.index;
+    (void)tier_compaction_decode(&head);
+    size_t count = head.size > HEAD_COUNTS_SIZE ? head.data[HEAD_COUNTS_SIZE] : 0;
+    if (!partition_tier_has_records(p) || offset <= p->tier.start_offset ||
+        head.size <= HEAD_COUNTS_SIZE + count * HEAD_EPOCH_SIZE)
+        return false;
+    *epoch = asked;
+    *end_offset = MAX(log_first_epoch_start(p->log), p->tier.start_offset);
+    for (size_t i = count; i-- > 0;) {
+        const uint8_t *at = head.data + HEAD_COUNTS_SIZE + 1 + i * HEAD_EPOCH_SIZE;
+        if ((int32_t)wire_load(at, 4) <= asked) {
+            *epoch = (int32_t)wire_load(at, 4);
+            break;
+        }
+        *end_offset = MAX((int64_t)wire_load(at + 4, 8), p->tier.start_offset);
+    }
+    /* A restored head may lack the epochs after its end. */
+    return *end_offset < offset || (*epoch < asked && offset <= p->tier.end_offset);
 }
 
 bool partition_tier_is_first_copy(const struct partition *p)

@@ -238,7 +238,8 @@ int job_commit(struct job *job, const struct tier_index *index, const struct par
     return err == ERR_REQUEST_TIMED_OUT ? -ETIMEDOUT : -ESTALE;
 }
 
-/* Adds the epochs of the records below end_offset. Returns the last one. */
+/* Adds the epochs of the records below end_offset. Returns the last one. A log that has copied a
+ * gap of compaction begins an epoch too early, where the store may have older records. */
 static int32_t epochs_add(struct job *job, int64_t end_offset, struct buffer *epochs)
 {
     int32_t last = -1;
@@ -249,7 +250,7 @@ static int32_t epochs_add(struct job *job, int64_t end_offset, struct buffer *ep
     if (own != NULL) {
         FOR_EACH (e, own->entries.items, own->entries.count)
             if (e->start_offset < end_offset)
-                tier_epochs_add(epochs, e->epoch, e->start_offset);
+                tier_epochs_add(epochs, e->epoch, MAX(e->start_offset, job->head.end_offset));
         last = log_epoch_at(p->log, end_offset - 1);
     }
     mutex_unlock(&job->r->lock);
