@@ -363,7 +363,8 @@ enum error_code partition_mirrored(struct partition *p, struct mirror_position a
 }
 
 /* A promoted leader ends the transactions that it knows. So if the source has none open, and this
- * log has all of its markers, it will never end one from before the failback. */
+ * log has all of its markers, it will never end one from before the failback. Rule 6 ends
+ * it if the source has deleted its records. If they are compacted away, the copy begins anew. */
 void partition_mirror_stable(struct partition *p, const struct fetched *answer,
                              int64_t stable_offset, struct mirror_need *need)
 {
@@ -381,6 +382,11 @@ void partition_mirror_stable(struct partition *p, const struct fetched *answer,
         bool stays = last >= MAX(partition_mirror_start(p), log_start_offset(p->log));
         if (txn->last_offset < 0 && last < MIN(p->state.mirror.end_offset, source_start) && stays) {
             need_room(p, source_start, need);
+            return;
+        }
+        if (txn->last_offset < 0 && last < p->state.mirror.end_offset && stays &&
+            txn->first_offset < stable_offset && p->config.log.compact_enabled) {
+            need_cut(p, NEED_ANEW, answer->high_watermark, source_start, need);
             return;
         }
     }
