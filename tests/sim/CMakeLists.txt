@@ -148,6 +148,9 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_partition 1798616484050        a failover comes before the marker of a compacted abort
 #   sim_partition 1798616486714        a store knows the outcome of a marker that is lost
 #   sim_partition 1798616487197        an unclean leader has deleted the offsets of another history
+#   sim_partition 1798615762101,       only the source's store has the place where a mirror's
+#                 1798616484254        history differs
+#   sim_partition 1798617476394        a failback reopens a transaction that the source lacks
 #   sim_flush 1798547838054            a full disk tears the journal's header
 #   sim_flush 1798547838539            a truncation syncs a file whose flush has just failed
 #   sim_quorum 100086                  a node is sent entries that it has only in its snapshot
@@ -160,7 +163,8 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_quorum-100187 sim_quorum-1797508981292 sim_quorum-1798143568346
              sim_quorum-1810000002676 sim_flush-1798547838054 sim_flush-1798547838539
              sim_partition-2372 sim_partition-1798614634354 sim_partition-1798616484050
-             sim_partition-1798616486714 sim_partition-1798616487197)
+             sim_partition-1798616486714 sim_partition-1798616487197 sim_partition-1798615762101
+             sim_partition-1798616484254 sim_partition-1798617476394)
   string(REPLACE "-" ";" both ${pair})
   list(GET both 0 program)
   list(GET both 1 seed)
