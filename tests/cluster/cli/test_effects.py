@@ -173,7 +173,7 @@ def test_members_are_noticed_before_a_change(run, shared_nodes):
         until(lambda: (member.poll(0.1), member.assignment())[1])
         run("group delete idle busy -y", status=1)
         run("group describe idle")
-        assert "members" in run("group reset busy --to 0 --dry-run").stderr
+        assert "has 1 member." in run("group reset busy --to 0 --dry-run").stderr
     finally:
         member.close()
     assert run("group delete missing idle -y", status=1).stdout == "deleted\n"
