@@ -120,14 +120,22 @@ class Node:
         return any(harm.node == self.id and harm.kind in kinds
                    and harm.overlaps(since, time.monotonic()) for harm in self.story.harms)
 
+    def _filled_while_starting(self, began_at: float) -> bool:
+        since_start = self.log.read_text(errors="replace").rpartition("the defaults follow")[2]
+        return "node: started" not in since_start and any(
+            harm.node == self.id and harm.kind == "full" and harm.began_at >= began_at
+            for harm in self.story.harms)
+
     def _watch(self, process: Process, began_at: float) -> None:
-        """A node may give up, but not crash, if its syncs fail. With a full disk it goes on."""
+        """A node may give up, but not crash, if its syncs fail. With a full disk it goes on,
+        unless that fills while it starts."""
         status = process.wait()
         if self.process is not process or self.is_stopping:
             return
         self.process = None
         self.story.tell(f"node {self.id} has ended by itself, with status {status}")
-        if not self._has_had(("eio",), began_at) or judge.is_crash(status, self.last_words()):
+        may_give_up = self._has_had(("eio",), began_at) or self._filled_while_starting(began_at)
+        if not may_give_up or judge.is_crash(status, self.last_words()):
             self.story.find("crash", f"node {self.id} ended with status {status}: "
                             + self.last_words())
         time.sleep(RESTART_S)
