@@ -56,6 +56,7 @@ struct client {
     int fd;                  /* -1: not connected */
     bool connecting;
     bool foreign;
+    bool has_name; /* the host is no numeric address */
     struct socket_buffers buffers;
     struct resolve *resolving; /* the look-up of the host's name */
     const char *lookup_error;  /* constant text: why this connection has no address */
@@ -335,9 +336,19 @@ const char *client_error_text(const struct client *c, int err)
     return err == -EPROTO && c->reason[0] != '\0' ? c->reason : strerror(-err);
 }
 
+/* A name has no address while its container is down, so the connection goes to the last known one.
+ * Another node may answer there. Only a later look-up shows that the name has left that address. */
+static bool is_left_behind(const struct client *c)
+{
+    struct addresses known;
+    return c->has_name && c->fd >= 0 && !c->connecting &&
+           hosts_find(c->thread->hosts, c->host, c->port, &known) &&
+           !addresses_have(&known, &c->addresses.items[c->address_next - 1]);
+}
+
 bool client_is(const struct client *c, const char *host, int32_t port)
 {
-    return c->port == port && strcmp(c->host, host) == 0;
+    return c->port == port && strcmp(c->host, host) == 0 && !is_left_behind(c);
 }
 
 void client_address(const struct client *c, char *out, size_t size)
@@ -437,6 +448,7 @@ static int connect_start(struct client *c)
     c->address_next = 0;
     if (hosts_numeric(c->host, c->port, &c->addresses))
         return connect_any(c, -EHOSTUNREACH);
+    c->has_name = true;
     c->resolving = resolve_start(c->thread, c->host, c->foreign, resolved, c);
     if (!c->foreign && hosts_find(c->thread->hosts, c->host, c->port, &c->addresses))
         (void)connect_any(c, -EHOSTUNREACH); /* after an error, resolved() tries again */

@@ -46,6 +46,10 @@ def test_node_at_a_new_address_is_found_by_a_peer_with_an_old_answer():
     inside("new_address")
 
 
+def test_follower_finds_its_leader_after_two_nodes_have_swapped_their_addresses():
+    inside("swapped_addresses")
+
+
 def test_restart_check_and_readiness_see_a_cut_between_two_followers():
     inside("cut_between_followers")
 
@@ -61,10 +65,10 @@ class Movable(Network):
     def address(self, end):
         return self.moved.get(end) or Network.address(end)
 
-    def move(self, node):
+    def move(self, node, address=None):
         """Gives the node another address. Packets to the old one get no answer."""
         ip("-n", f"node{node}", "addr", "del", self.address(node) + "/24", "dev", "eth0")
-        self.moved[node] = Network.address(100 + node)
+        self.moved[node] = address or Network.address(100 + node)
         ip("-n", f"node{node}", "addr", "add", self.address(node) + "/24", "dev", "eth0")
         for other in set(self.ends) - {node}:
             self._neighbour(other, node, mac(node))
@@ -151,6 +155,30 @@ def new_address(folder):
         cluster.stop(controller)
         cluster.controller()
         await_writes(cluster)
+
+
+def swapped_addresses(folder):
+    """As in Compose, a name exists only while its node runs."""
+    with named(folder, {"broker.session.timeout.ms": 4000}) as (cluster, dns):
+        def elected():
+            run_program("leader", "elect", "-b", cluster.address(3))
+            return {cluster.leader("t", partition) for partition in range(3)} == set(NODES)
+
+        until(elected, what="a leadership for each node")
+        old = {node: cluster.network.address(node) for node in (1, 2)}
+        cluster.kill_together(list(old))
+        for node in old:
+            del dns.names[name(node)]
+            cluster.network.move(node)
+        for node in old:
+            cluster.network.move(node, old[3 - node])
+        for node in old:
+            dns.names[name(node)] = cluster.network.address(node)
+            cluster.start(node)
+        cluster.await_isr("t", 3)
+        until(elected, what="the former leaders")
+        await_writes(cluster)
+        cluster.await_isr("t", 3)
 
 
 def restart_check(cluster, node):
