@@ -85,10 +85,15 @@ static const char *const statements[DATABASE_STATEMENTS] = {
         " WHERE topic=t AND partition=p AND committed_offset>o",
 };
 
+/* SQLite says "disk I/O error" for every cause, and a commit does not keep the errno. */
 void database_fail(sqlite3 *db, const char *what)
 {
-    LOG_ERROR("cannot keep the metadata database, stopping", "during=\"%s\" error=\"%s\" code=%d",
-              what, sqlite3_errmsg(db), sqlite3_extended_errcode(db));
+    int err = errno, code = sqlite3_extended_errcode(db);
+    const char *path = db != NULL ? sqlite3_db_filename(db, "main") : NULL;
+    LOG_ERROR("cannot keep the metadata database, stopping",
+              "during=\"%s\" error=\"%s\" code=%d cause=\"%s\" path=%s", what, sqlite3_errmsg(db),
+              code, (code & 0xff) == SQLITE_IOERR ? strerror(err) : sqlite3_errstr(code),
+              path != NULL ? path : "");
     abort();
 }
 

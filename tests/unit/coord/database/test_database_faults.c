@@ -1,4 +1,7 @@
 /* The metadata database on a disk that is full, or cannot be read. */
+#include <signal.h>
+#include <sys/wait.h>
+
 #include "database_fixture.h"
 
 static int full_until, full_errno;
@@ -77,6 +80,35 @@ TEST(an_entry_waits_for_room_on_a_full_disk)
 TEST(a_full_quota_is_a_full_disk)
 {
     commit_while_full(EDQUOT);
+}
+
+static void commit_while_read_only(struct node *n, int log)
+{
+    dup2(log, STDERR_FILENO);
+    disk_fills(1, EROFS, 0);
+    commit(n, SLICE("g1"), 42);
+    _exit(0);
+}
+
+TEST(a_node_that_stops_for_its_disk_tells_the_cause)
+{
+    struct node n;
+    char said[512] = "";
+    int log[2], status;
+    node_open(&n);
+    fill(&n);
+    assert_int_equal(pipe(log), 0);
+    pid_t child = fork();
+    if (child == 0)
+        commit_while_read_only(&n, log[1]);
+    close(log[1]);
+    assert_int_equal(waitpid(child, &status, 0), child);
+    assert_true(WIFSIGNALED(status) && WTERMSIG(status) == SIGABRT);
+    assert_true(read(log[0], said, sizeof(said) - 1) > 0);
+    assert_non_null(strstr(said, strerror(EROFS)));
+    assert_non_null(strstr(said, n.dir));
+    close(log[0]);
+    node_close(&n);
 }
 
 /* From 4062 pages in the WAL on, the WAL index needs another region. SQLite allocates the region by
