@@ -51,10 +51,11 @@ def _can_take_writes(plan: Plan, story: Story, partition: Partition, unwell: set
 def _is_owed(plan: Plan, story: Story, partition: Partition, last_write: float,
              start: float, end: float) -> bool:
     harms = [harm for harm in story.harms if harm.kind not in MILD and harm.overlaps(start, end)]
-    if [harm.kind for harm in harms] == ["unreached"]:  # it can still follow, and vote
-        # "Who leads after a crash" in guarantees.md: there it counts as down.
-        return plan.clients.replicas > plan.clients.min_isr or not any(
-            harm.kind in CRASHES and harm.overlaps(harms[0].began_at, end) for harm in story.harms)
+    # An unreached node can still follow, vote, and commit alone. But for the others it counts as
+    # down after a crash, as "Who leads after a crash" in guarantees.md says.
+    if [harm.kind for harm in harms] == ["unreached"] and (plan.clients.min_isr == 1 or not any(
+            it.kind in CRASHES and it.overlaps(harms[0].began_at, end) for it in story.harms)):
+        return True
     return all(_has_quorum(plan, story, set(unwell), end)
                and _can_take_writes(plan, story, partition, set(unwell), last_write, end)
                for unwell in itertools.product(*(harm.nodes() for harm in harms)))

@@ -39,6 +39,16 @@ def test_a_partition_must_take_writes_while_it_can(harms, pause_s, min_isr, is_f
     assert any(judge.stalls(plan, story_of(harms), writes, 21 + pause_s)) == is_finding
 
 
+@pytest.mark.parametrize("caching, min_isr, is_finding",
+                         [("false", 2, True), ("true", 2, False), ("true", 1, True)])
+def test_only_replicas_that_cache_wait_for_an_unreached_one(caching, min_isr, is_finding):
+    clients = ClientPlan(3, min_isr, 1, topic_settings={"write.caching": caching})
+    story = story_of([("unreached", 1, 10, 60), ("kill", 2, 20, 21), ("kill", 3, 20, 21)])
+    writes = [Write("t", 0, -1, 1, at, at, 0) for at in (20, 50)]
+    assert any(judge.stalls(replace(draw(1), voters=3, clients=clients), story, writes,
+                            51)) == is_finding
+
+
 @pytest.mark.parametrize("harms, is_finding", [
     ([], True),
     ([("slow", 1, 10, 30)], True),
