@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import signal
+import socket
 import subprocess
 
 import pytest
@@ -159,12 +160,16 @@ def test_quorum_that_cannot_come_stops_the_start(tmp_path, line, said):
 
 def test_warning_names_the_voters_that_are_missing(tmp_path):
     own = "controller.quorum.bootstrap.servers=localhost:{quorum}"
-    voters = "controller.quorum.voters=1@127.0.0.1:{quorum},2@127.0.0.1:1,3@no.such.host.invalid:9"
-    with Server(tmp_path / "1", KAFKAS_OWN.replace(own, voters)) as server:
-        server.await_word("waiting for the quorum")
-        line, = [x for x in server.log().splitlines() if "waiting for the quorum" in x][:1]
-        assert " WARN " in line and "2@127.0.0.1:1 (connection refused)" in line
-        assert "3@no.such.host.invalid:9 (" in line and "1@127" not in line
+    nameless = f"3@{'x' * 64}:9"  # too long for DNS, so the resolver asks nobody
+    with socket.socket() as deaf:
+        deaf.bind(("127.0.0.1", 0))
+        refusing = f"2@127.0.0.1:{deaf.getsockname()[1]}"
+        voters = f"controller.quorum.voters=1@127.0.0.1:{{quorum}},{refusing},{nameless}"
+        with Server(tmp_path / "1", KAFKAS_OWN.replace(own, voters)) as server:
+            server.await_word("waiting for the quorum")
+            line, = [x for x in server.log().splitlines() if "waiting for the quorum" in x][:1]
+    assert " WARN " in line and f"{refusing} (connection refused)" in line
+    assert f"{nameless} (" in line and "1@127" not in line
 
 
 def test_closed_terminal_stops_it_in_order(tmp_path):
