@@ -8,7 +8,7 @@
 /* A drained member that is silent for so long has stopped. */
 #define GONE_MS 5000
 
-static bool alive(const struct voters_member *m)
+bool voters_is_alive(const struct voters_member *m)
 {
     return m->leader || m->silent_ms < ALIVE_MS;
 }
@@ -16,7 +16,7 @@ static bool alive(const struct voters_member *m)
 static bool rack_votes(const struct voters_member *members, int count, struct slice rack)
 {
     FOR_EACH (m, members, count) {
-        if (m->voter && !m->leaving && alive(m) && !slice_is_null(rack) &&
+        if (m->voter && !m->leaving && voters_is_alive(m) && !slice_is_null(rack) &&
             slice_equal(m->rack, rack))
             return true;
     }
@@ -30,7 +30,7 @@ const struct voters_member *voters_candidate(const struct voters_member *members
     const struct voters_member *best = NULL;
     int best_rank = 0;
     FOR_EACH (m, members, count) {
-        if (m->voter || m->leaving || m->gone || m->stuck || !alive(m))
+        if (m->voter || m->leaving || m->gone || m->stuck || !voters_is_alive(m))
             continue;
         int rank = 4 * m->sick + 2 * rack_votes(members, count, m->rack) + !m->named;
         if (best == NULL || rank < best_rank || (rank == best_rank && m->node_id < best->node_id)) {
@@ -50,7 +50,7 @@ static const struct voters_member *dispensable(const struct voters_member *membe
     FOR_EACH (m, members, count) {
         if (!m->voter || (m->leader && !m->leaving))
             continue;
-        int rank = 2 * m->leaving + !alive(m);
+        int rank = 2 * m->leaving + !voters_is_alive(m);
         if (rank > worst_rank || (rank == worst_rank && m->node_id > worst->node_id)) {
             worst = m;
             worst_rank = rank;
@@ -66,7 +66,7 @@ static struct voters_change demote(const struct voters_member *members, int coun
         return (struct voters_change){VOTERS_DEMOTE, m, reason};
     FOR_EACH (other, members, count) {
         bool fit = m->leaving ? !other->stuck : !other->sick;
-        if (other->voter && !other->leader && !other->leaving && fit && alive(other))
+        if (other->voter && !other->leader && !other->leaving && fit && voters_is_alive(other))
             return (struct voters_change){VOTERS_HAND_OVER, other, reason};
     }
     return (struct voters_change){0};
@@ -89,7 +89,7 @@ struct voters_change voters_next(const struct voters_member *members, int count,
             silent = m;
         if (m->voter && m->leaving)
             leaving = m;
-        if (!m->voter && m->gone && !alive(m) && m->silent_ms >= GONE_MS)
+        if (!m->voter && m->gone && !voters_is_alive(m) && m->silent_ms >= GONE_MS)
             gone = m;
     }
     if (silent != NULL && (candidate != NULL || voters > wanted))
@@ -110,7 +110,7 @@ int voters_grown(const struct voters_member *members, int count, int wanted)
 {
     int named = 0, founders = 0;
     FOR_EACH (m, members, count) {
-        named += m->named && !m->leaving && alive(m);
+        named += m->named && !m->leaving && voters_is_alive(m);
         founders += m->founder;
     }
     /* Earlier versions do not note a choice. But only an operator can have lowered the number. */

@@ -24,16 +24,18 @@
 struct voters_member {
     uint64_t raft_id;
     int32_t node_id;
-    bool voter;   /* false: a standby */
-    bool leader;  /* leads the quorum, and decides this */
-    bool leaving; /* it is being drained */
-    bool gone;    /* it was drained, and is no longer registered */
-    bool named;   /* controller.quorum.voters names it */
-    bool founder; /* it formed the cluster together with others */
-    bool sick;    /* its broker is demoted (../image/demotion.h) */
-    bool stuck;   /* so badly that it may not be able to store the log */
+    bool voter;    /* false: a standby */
+    bool leader;   /* leads the quorum, and decides this */
+    bool leaving;  /* it is being drained */
+    bool gone;     /* it was drained, and is no longer registered */
+    bool named;    /* controller.quorum.voters names it */
+    bool founder;  /* it formed the cluster together with others */
+    bool sick;     /* its broker is demoted (../image/demotion.h) */
+    bool stuck;    /* so badly that it may not be able to store the log */
+    bool inactive; /* its broker is fenced, or is stopping */
     int64_t silent_ms;
-    struct slice rack; /* null: none */
+    int32_t majority_us; /* its round trip to a majority (nearness.h); 0: not known */
+    struct slice rack;   /* null: none */
 };
 
 enum voters_step {
@@ -58,6 +60,9 @@ struct voters_change voters_next(const struct voters_member *members, int count,
 /* The number of voters that a cluster with `wanted` of them should have, if no operator has chosen
  * one. It grows with the named members, to odd numbers only, and never shrinks. */
 int voters_grown(const struct voters_member *members, int count, int wanted);
+
+/* Whether the leader has heard the member lately. Only such a member gets a vote or the lead. */
+bool voters_is_alive(const struct voters_member *m);
 
 /* The standby that should get a vote next, or NULL. */
 const struct voters_member *voters_candidate(const struct voters_member *members, int count);

@@ -1,5 +1,5 @@
 /*
- * Where the other members of the quorum are.
+ * Where the other members of the quorum are, and how far away.
  *
  * libraft connects to the addresses in its log. Only a leader can change these, so a cluster whose
  * nodes have all moved would never find a leader. But a member is known by its Raft id: a
@@ -100,6 +100,35 @@ bool places_member(void *arg, unsigned index, struct transport_member *out)
     *out = (struct transport_member){s->id, own ? "" : places_find(q, s),
                                      q->votes || s->role == RAFT_VOTER};
     return true;
+}
+
+void places_greeted(void *arg, raft_id id, const struct transport_answer *answer)
+{
+    thread_assert(&QUORUM);
+    struct member_place *place = place_get(arg, id);
+    place->trip_us = answer != NULL ? answer->trip_us : 0;
+    place->majority_us = answer != NULL ? answer->majority_us : 0;
+}
+
+static int32_t own_majority_us(const struct quorum *q)
+{
+    VEC(int32_t) trips_us = {0};
+    FOR_EACH (s, q->raft.configuration.servers, (int)q->raft.configuration.n) {
+        const struct member_place *place = place_of(q, s->id);
+        if (s->role == RAFT_VOTER && s->id != q->marker.raft_id)
+            vec_push(&trips_us, place != NULL ? place->trip_us : 0);
+    }
+    int32_t majority_us = nearness_majority_us(trips_us.items, (int)trips_us.count);
+    vec_deinit(&trips_us);
+    return majority_us;
+}
+
+int32_t places_majority_us(const struct quorum *q, raft_id id)
+{
+    if (id == q->marker.raft_id)
+        return q->raft_running && q->votes ? own_majority_us(q) : 0;
+    const struct member_place *place = place_of(q, id);
+    return place != NULL ? place->majority_us : 0;
 }
 
 void places_begin(struct quorum *q)

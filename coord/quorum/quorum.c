@@ -498,6 +498,7 @@ int quorum_loop_begin(struct quorum *q)
                                             .introduce = join_introduce,
                                             .admit = join_admit,
                                             .asked = join_asked,
+                                            .greeted = places_greeted,
                                             .locate = places_locate,
                                             .member = places_member,
                                             .hosts = q->options.hosts,

@@ -8,6 +8,7 @@
 
 #include "coord/database/database.h"
 #include "coord/metadata/metadata.h"
+#include "coord/metadata/nearness.h"
 #include "coord/quorum/pulse.h"
 #include "coord/quorum/quorum.h"
 #include "coord/quorum/quorum_answers.h"
@@ -161,6 +162,7 @@ struct members {
     int64_t lead_since_ms; /* a voter's silence is counted from this time at the earliest */
     int64_t complained_ms; /* when a member that lost entries was last logged */
     struct raft_transfer transfer;
+    struct nearness nearness;
 };
 
 /* The leader's questions to voters that it does not hear. */
@@ -185,6 +187,7 @@ struct member_place {
     char named[TRANSPORT_TEXT_SIZE]; /* the address that the member named; "": none yet */
     bool second;                     /* the last attempt was not at that address */
     int64_t tried_ms;                /* when the last attempt began */
+    int32_t trip_us, majority_us;    /* of its answer to the last greeting (transport.h) */
 };
 
 struct member_places {
@@ -375,6 +378,9 @@ void places_begin(struct quorum *q);
 /* The address for the next attempt to connect. It is another one if the last attempt failed. */
 const char *places_locate(void *arg, raft_id id, const char *in_log);
 bool places_member(void *arg, unsigned index, struct transport_member *out);
+void places_greeted(void *arg, raft_id id, const struct transport_answer *answer);
+/* The round trip of this node, or of another member, to a majority of the voters; 0: not known. */
+int32_t places_majority_us(const struct quorum *q, raft_id id);
 /* Notes the address that a member has named itself. */
 void prefetch_note(struct quorum *q, raft_id id, const char *address);
 /* The address in controller.quorum.voters; NULL: the node is not named there. */

@@ -171,6 +171,7 @@ void join_asked(void *arg, const struct transport_hello *hello, struct transport
         rivals_see(q, hello->node_id, hello->cluster_id, hello->restored);
     out->node_id = q->options.node_id;
     out->leader_id = q->status.leader_id;
+    out->majority_us = places_majority_us(q, q->marker.raft_id);
     out->restored = q->marker.restored;
     snprintf(out->cluster_id, sizeof(out->cluster_id), "%s", q->marker.cluster_id);
     snprintf(out->leader_address, sizeof(out->leader_address), "%s", q->status.leader_address);

@@ -1,7 +1,7 @@
 /*
  * Changes the members of the quorum. Only the leader does this. It adds nodes that ask, as
  * standbys, and gives and takes votes (voters.h). There is one change of Raft's configuration at a
- * time.
+ * time. When none is due, it may hand the lead to a nearer voter (nearness.h).
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -202,6 +202,8 @@ static struct voters_member member_of(const struct quorum *q, const struct image
                                   .leaving = drained,
                                   .sick = broker_is_demoted(img, node_id),
                                   .stuck = broker_is_stuck(img, node_id),
+                                  .inactive = b != NULL && (b->fenced || b->shutting_down),
+                                  .majority_us = places_majority_us(q, s->id),
                                   .gone = drained && b == NULL,
                                   .named = places_in_file(q, node_id) != NULL,
                                   .founder = s->id == raft_id_of(node_id, 0),
@@ -267,6 +269,18 @@ static void voters_step_take(struct quorum *q, const struct voters_change *c)
     }
 }
 
+static void nearer_hand_over(struct quorum *q, const struct voters_member *members, int count,
+                             int64_t now_ms)
+{
+    const struct voters_member *m = nearness_look(&q->members.nearness, members, count, now_ms);
+    if (m == NULL)
+        return;
+    char reason[96];
+    snprintf(reason, sizeof(reason), "that node reaches a majority in %d ms, and this one in %d ms",
+             m->majority_us / 1000, places_majority_us(q, q->marker.raft_id) / 1000);
+    voters_step_take(q, &(struct voters_change){VOTERS_HAND_OVER, m, reason});
+}
+
 void members_turn(struct quorum *q)
 {
     if (!q->ready || !q->formed || q->stopping || q->options.restore || q->members.changing ||
@@ -289,6 +303,8 @@ void members_turn(struct quorum *q)
         struct voters_change c =
             voters_next(members.items, (int)members.count, wanted, q->options.voter_replace_ms);
         voters_step_take(q, &c);
+        if (c.step == VOTERS_SETTLED)
+            nearer_hand_over(q, members.items, (int)members.count, now_ms);
     }
     vec_deinit(&members);
     image_unref(img);

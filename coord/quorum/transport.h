@@ -54,6 +54,8 @@ struct transport_answer {
     char cluster_id[TRANSPORT_TEXT_SIZE];
     char leader_address[TRANSPORT_TEXT_SIZE];
     uint64_t restored;
+    int32_t majority_us; /* its round trip to a majority of the voters; 0: not known */
+    int32_t trip_us;     /* not sent: the round trip of this connection; 0: not known */
 };
 
 struct transport_member {
@@ -76,6 +78,8 @@ struct transport_callbacks {
     void (*introduce)(void *arg, struct transport_hello *out);
     bool (*admit)(void *arg, const struct transport_hello *hello);
     void (*asked)(void *arg, const struct transport_hello *hello, struct transport_answer *out);
+    /* A member was greeted. `answer` is NULL if the member itself did not answer. */
+    void (*greeted)(void *arg, raft_id id, const struct transport_answer *answer);
     /* The address at which to look for this member now. libraft has `address`. */
     const char *(*locate)(void *arg, raft_id id, const char *address);
     /* Gives the members of the quorum, from 0 on. Returns false after the last one. */

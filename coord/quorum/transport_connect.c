@@ -40,6 +40,7 @@ struct outgoing {
     int without_tls;     /* number of the address that has no TLS, counted from 1 */
     struct transport_hello hello;
     int64_t deadline_ms;
+    int32_t trip_us;
     bool resolving;
     bool connecting;
     bool closing; /* tcp is being closed */
@@ -169,6 +170,7 @@ static void answer_read(uv_stream_t *stream, ssize_t count, const uv_buf_t *buf)
         return;
     out->answered = body <= TRANSPORT_BODY_MAX &&
                     answer_decode(slice_of(out->bytes + 2, body), &out->answer) == 0;
+    out->answer.trip_us = out->trip_us;
     outgoing_end(out);
 }
 
@@ -246,6 +248,19 @@ static void encrypt(struct outgoing *out)
         outgoing_end(out);
 }
 
+/* The kernels of both sides make the handshake, and time it. So unlike a time that this thread
+ * takes, it does not grow while either process is busy or waits for a processor. */
+static int32_t handshake_us(uv_stream_t *tcp)
+{
+    uv_os_fd_t fd;
+    struct tcp_info info = {0};
+    socklen_t size = sizeof(info);
+    if (uv_fileno((uv_handle_t *)tcp, &fd) != 0 ||
+        getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0)
+        return 0;
+    return (int32_t)MIN(info.tcpi_rtt, (uint32_t)INT32_MAX);
+}
+
 static void on_connected(uv_connect_t *connect, int status)
 {
     struct outgoing *out = connect->data;
@@ -259,6 +274,7 @@ static void on_connected(uv_connect_t *connect, int status)
         return;
     }
     out->error = NULL;
+    out->trip_us = handshake_us(out->stream);
     remember(out, out->tried - 1);
     out->connecting = false;
     out->deadline_ms = clock_monotonic_ms() + out->t->timeout_ms;

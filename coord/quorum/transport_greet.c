@@ -1,7 +1,8 @@
 /*
  * The members of the quorum greet each other every few seconds, with an ASK hello. Otherwise two
  * followers would first talk when their leader has died. A greeting keeps the peer's name in the
- * table of hosts, shows a broken link as a trouble, and tells the peer where this node is.
+ * table of hosts, shows a broken link as a trouble, and tells the peer where this node is. It also
+ * measures how far away the peer is.
  *
  * If a member does not answer under its name, it is greeted where its own last hello came from.
  * That may be a proxy or a gateway. So the table takes it only if the member answers there.
@@ -108,6 +109,7 @@ static void answered(void *arg, const struct transport_answer *answer)
     if (g->t->closing)
         return;
     const char *error = answer_error(g, answer);
+    g->t->callbacks.greeted(g->t->callbacks.arg, g->id, error == NULL ? answer : NULL);
     if (error == NULL) {
         trouble_clear(g);
         return;

@@ -74,6 +74,7 @@ void answer_encode(struct buffer *out, const struct transport_answer *answer)
     wire_put_string(&w, false, false, slice_from_text(answer->cluster_id));
     wire_put_string(&w, false, false, slice_from_text(answer->leader_address));
     wire_put_i64(&w, (int64_t)answer->restored);
+    wire_put_i32(&w, answer->majority_us);
     frame_end(&w, 0);
 }
 
@@ -88,5 +89,7 @@ int answer_decode(struct slice body, struct transport_answer *out)
     get_text(&r, out->cluster_id);
     get_text(&r, out->leader_address);
     out->restored = get_restored(&r);
+    if (r.err == 0 && wire_remaining(&r) >= 4) /* earlier versions do not send it either */
+        out->majority_us = wire_get_i32(&r);
     return r.err;
 }

@@ -153,6 +153,19 @@ def coordinated(timed: str, has_commits: bool, run: Run) -> Figures:
     return run.measure(0.6, took[timed])
 
 
+def far_commits(run: Run) -> Figures:
+    """The controller is moved away. Of the two other nodes, one that does not lead then commits."""
+    *near, far = run.rig.controller_last()
+    topic, took = Topic(run.rig, "load", 1, near[0]), list[float]()
+    run.begin()
+    run.rig.move_away(far, run.model._replace(trip_ms=60))
+    run.rig.run_for(45)
+    node = next(node for node in near if node != run.rig.controller())
+    run.rig.in_thread(Committer(topic, node, took).run)
+    run.rig.run_for(0.3)
+    return run.measure(0.6, took)
+
+
 class Case(NamedTuple):
     model: str
     what: str
@@ -192,6 +205,8 @@ CASES = {
     "quiet-sites": quiet_case("sites", Load(1, 100), 200, 100, 0.5),
     "commit": Case("cloud", "an offset commit among 1,500 a second, and transactions",
                    functools.partial(coordinated, "commits", True), Aim("p50", 8)),
+    "commit-far": Case("cloud", "500 offset commits a second, with one node 60 ms away",
+                       far_commits, Aim("p50", 8)),
     "txn-alone": Case("cloud", "one transaction after another",
                       functools.partial(coordinated, "transactions", False), Aim("p50", 20)),
     "txn-beside": Case("cloud", "the same beside those commits",

@@ -75,6 +75,11 @@ class Rig(simulated.Simulated):
     def apply(self, hardware: Hardware) -> None:
         simulated.apply(hardware)
 
+    def move_away(self, node: int, hardware: Hardware) -> None:
+        for other in set(NODES) - {node}:
+            hardware.apply_to_link(MODEL.links[node][other])
+            hardware.apply_to_link(MODEL.links[other][node])
+
     def stall(self, node: int, seconds: int) -> None:
         """The node's disk finishes no new sync for this time."""
         disk = self.disk(node)

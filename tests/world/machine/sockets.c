@@ -194,6 +194,7 @@ int getsockopt(int fd, int level, int name, void *out, socklen_t *size)
     struct end *e = tcp_end(s);
     if (level == IPPROTO_TCP && name == TCP_INFO) {
         struct long_tcp_info info = {.head.tcpi_total_retrans = e->retransmissions,
+                                     .head.tcpi_rtt = tcp_trip_us(s),
                                      .bytes_acked = (uint64_t)e->acknowledged,
                                      .bytes_received = (uint64_t)tcp_peer(s)->arrived};
         return tell(&info, sizeof(info), out, size);

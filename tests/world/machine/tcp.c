@@ -42,6 +42,11 @@ static struct link *link_of(struct socket s)
     return &shared->model.links[tcp_end(s)->host][tcp_peer(s)->host];
 }
 
+uint32_t tcp_trip_us(struct socket s)
+{
+    return (uint32_t)MAX((link_of(s)->delay_ns + link_of(other_side(s))->delay_ns) / 1000, 1);
+}
+
 static uint8_t *ring_at(struct socket s, int64_t position, int64_t *bytes_to_end)
 {
     int64_t offset = (position - tcp_end(s)->ring_base) % RING_BYTES;

@@ -45,6 +45,9 @@ uint32_t tcp_events(struct socket s);
 /* The next wait of the calling thread ends when the socket has one of these events. */
 void tcp_wake_me(struct socket s, uint32_t events);
 
+/* A round trip on the socket's links as they are now, without jitter and queues. It is never 0. */
+uint32_t tcp_trip_us(struct socket s);
+
 void tcp_keep_alive(struct socket s);
 void tcp_shutdown(struct socket s, bool reads, bool writes);
 void tcp_close(struct socket s);
