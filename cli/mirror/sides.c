@@ -1,6 +1,9 @@
 /* See sides.h. */
 #include "cli/mirror/sides.h"
 
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #include "proto/base/clock.h"
@@ -9,6 +12,7 @@
 #define SETTLE_MS  30000 /* how long a partition may be without a leader */
 #define REQUEST_MS 30000
 #define AGAIN_MS   1000
+#define PROBE_S    3 /* so soon after its restart, a machine refuses the connection */
 
 static int require(const struct cluster *c)
 {
@@ -43,12 +47,24 @@ int mirrors_describe(struct cluster *c, const struct describe_mirrors_request *i
     return status;
 }
 
+/* A broker may need minutes for an answer, but its machine answers TCP's probes meanwhile. One that
+ * has lost its power does not, and gets no more time than any request. */
+static void machine_watch(const struct channel *channel)
+{
+    int one = 1, probe_s = PROBE_S, silence_ms = REQUEST_MS;
+    setsockopt(channel->fd, IPPROTO_TCP, TCP_KEEPIDLE, &probe_s, sizeof(probe_s));
+    setsockopt(channel->fd, IPPROTO_TCP, TCP_KEEPINTVL, &probe_s, sizeof(probe_s));
+    setsockopt(channel->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &silence_ms, sizeof(silence_ms));
+    setsockopt(channel->fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
+}
+
 int mirror_alter(struct cluster *c, const struct alter_mirror_request *in,
                  struct alter_mirror_response *out)
 {
     int status = require(c);
     if (setting(&c->settings, "request.timeout.ms") == NULL)
         settings_put(&c->settings, "request.timeout.ms", "120000"); /* the source may be slow */
+    machine_watch(c->first);
     if (status == STATUS_DONE)
         status = cluster_ask(c, NULL, API_ALTER_MIRROR, 0, in, out);
     return status == STATUS_DONE ? refusal(out->error_code, out->error_message, in->mirror)
