@@ -72,6 +72,16 @@ static enum error_code may_delete(struct request *req, const struct asked *t,
     return err;
 }
 
+/* The command names the id. Another request may have deleted the topic just before. */
+static void deleted_by_name(struct request *req, void *arg, enum error_code err, struct slice value)
+{
+    (void)req;
+    struct delete_topics_result *o = arg;
+    bool is_gone = err == ERR_UNKNOWN_TOPIC_ID;
+    o->error_code = (int16_t)(is_gone ? ERR_UNKNOWN_TOPIC_OR_PARTITION : err);
+    o->error_message = err == ERR_NONE || is_gone ? SLICE_NULL : value;
+}
+
 static void delete_one(struct request *req, struct submissions *all, const struct asked *t,
                        const struct map *named, struct delete_topics_result *o)
 {
@@ -104,10 +114,12 @@ static void delete_one(struct request *req, struct submissions *all, const struc
     o->topic_id = topic->id;
     struct delete_topic now = {.topic_id = topic->id};
     struct delete_and_keep later = purger_plan(req->parts->services, req->image, topic);
-    submissions_add(req, all,
-                    later.until_ms != 0 ? COMMAND(delete_and_keep, &later)
-                                        : COMMAND(delete_topic, &now),
-                    &o->error_code, &o->error_message);
+    struct buffer *command =
+        later.until_ms != 0 ? COMMAND(delete_and_keep, &later) : COMMAND(delete_topic, &now);
+    if (slice_is_null(t->name))
+        submissions_add(req, all, command, &o->error_code, &o->error_message);
+    else
+        submissions_add_custom(req, all, command, deleted_by_name, o);
 }
 
 static bool all_exist(const struct request *req, int32_t count)
