@@ -28,6 +28,14 @@ set_tests_properties(stepped counts PROPERTIES
   SKIP_RETURN_CODE 77
   ENVIRONMENT MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients)
 
+add_test(NAME bench_smoke
+         COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/smoke $<TARGET_FILE:millrace>)
+set_tests_properties(bench_smoke PROPERTIES
+  DEPENDS lint_go # which leaves franz-go compiled
+  TIMEOUT 1200
+  SKIP_RETURN_CODE 77
+  ENVIRONMENT "MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients;PYTHONDONTWRITEBYTECODE=1")
+
 add_executable(bench_commit_cost EXCLUDE_FROM_ALL commit_cost.c)
 target_link_libraries(bench_commit_cost PRIVATE mr_coord ${CMOCKA_LIBRARY})
 add_dependencies(bench_commit_cost generated)

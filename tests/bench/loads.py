@@ -1,4 +1,4 @@
-"""The loads of `run` and `aims`. Each runs on a system that is started, and returns its figures."""
+"""The loads of the benchmarks. Each runs on a system that is started, and returns its figures."""
 import contextlib
 import functools
 import os
@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import NamedTuple
 
+from probe import disk_probe, percentiles
 from systems import Brokers, Floor, System
 from targets import ROOT, build_dir, cpu_seconds
 
@@ -42,6 +43,11 @@ LOADS = {"large": Load(480_000, 960, 5, 0), "small": Load(160_000, 16, 5, 0),
 
 def number(value: float) -> str:
     return f"{value:,.{0 if value >= 10 else 1 if value >= 1 else 2}f}"
+
+
+def table_print(head: list[str], rows: list[list[str]]) -> None:
+    print(f"| {' | '.join(head)} |\n|{'---|' * len(head)}")
+    print("".join(f"| {' | '.join(row)} |\n" for row in rows))
 
 
 def proc_numbers(pids: list[int], file: str, field: str) -> list[int]:
@@ -99,26 +105,30 @@ def load_run(system: System, name: str) -> Figures:
 
 @functools.cache
 def wide_program() -> Path:
+    """It is built like the tests' Go clients, so that both use the same compiled libraries."""
     program = build_dir() / "bench-wide"
-    subprocess.run(["go", "build", "-buildvcs=false", "-o", program, "."],
-                   cwd=ROOT / "tests/bench/wide", check=True)
+    tools = subprocess.check_output([ROOT / "tests/lib/toolchain", "go"], text=True).strip()
+    subprocess.run([f"{tools}/go", "build", "-buildvcs=false", "-o", program, "."],
+                   cwd=ROOT / "tests/bench/wide", check=True,
+                   env=os.environ | {"CGO_ENABLED": "0", "GOTOOLCHAIN": "local"})
     return program
 
 
 def wide_command(system: Brokers, topic: str, **options: object) -> list[str]:
     options |= {"brokers": system.addresses(), "authority": system.authority} \
         if system.authority else {"brokers": system.cluster.do("bootstrap")}
-    return [str(wide_program()), f"-topic={topic}",
+    return [str(wide_program()), f"-topic={topic}", f"-replicas={system.nodes}",
             *(f"-{key}={value}" for key, value in options.items())]
 
 
-def wide_run(system: Brokers, load: Wide, seconds: int, setting: str = "",
+def wide_run(system: Brokers, load: Wide, seconds: float, setting: str = "",
              restarts: bool = False) -> Figures:
     """With `restarts`, a node is killed under the load, and its next start is timed. At full speed
-    it lasts three times as long, or the page cache and the journal would hide the disk."""
-    times = 1 if load.rate else 3
+    it lasts three times as long, or the page cache and the journal would hide the disk. A load
+    with a fixed rate has the probe of the disk beside it."""
+    seconds *= 1 if load.rate else 3
     command = wide_command(system, f"wide{time.monotonic_ns()}", **load._asdict(), setting=setting,
-                           duration=f"{times * seconds}s", **{"warm-up": f"{WARM_UP_S}s"})
+                           duration=f"{seconds}s", **{"warm-up": f"{min(WARM_UP_S, seconds)}s"})
     pids = system.pids()
     with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as p:
         assert p.stdout
@@ -126,11 +136,13 @@ def wide_run(system: Brokers, load: Wide, seconds: int, setting: str = "",
             if p.stdout.readline() != "measuring\n":
                 raise RuntimeError("the load did not start")
             meter = Meter(pids)
-            records, took = map(float, p.stdout.readline().split()[1:])
-            figures = meter.figures(records, took)
+            with disk_probe(system.folder) if load.rate else contextlib.nullcontext([]) as disk:
+                records, took = map(float, p.stdout.readline().split()[1:])
+                figures = meter.figures(records, took)
+            figures |= percentiles(disk, "disk ")
             if not restarts:
-                p50, p99 = map(float, p.stdout.readline().split()[1:])
-                return figures | ({"p50": p50, "p99": p99} if load.rate else {})
+                p50, p99, most = map(float, p.stdout.readline().split()[1:])
+                return figures | ({"p50": p50, "p99": p99, "max": most} if load.rate else {})
             system.cluster.do("kill", "1")
         finally:
             p.kill()
@@ -139,13 +151,13 @@ def wide_run(system: Brokers, load: Wide, seconds: int, setting: str = "",
     return figures | {"start s": time.monotonic() - began}
 
 
-def wide_floor_run(floor: Floor, load: Wide, seconds: int) -> Figures:
+def wide_floor_run(floor: Floor, load: Wide, seconds: float) -> Figures:
     """The floor has one client. Its files get batches of about the size that brokers get. At full
     speed a producer has 10,000 records, half of them on their way."""
     batch = int(load.rate * LINGER_S) or 960
     run = (batch // load.producers if load.rate else 5000) // load.partitions
     floor.spread = (load.partitions, min(max(run, 1), 960))
-    steps = Load(load.rate * seconds or 480_000, batch, 1000 if load.rate else 5, load.rate)
+    steps = Load(round(load.rate * seconds) or 480_000, batch, 1000 if load.rate else 5, load.rate)
     figures = steps_run(floor, steps, False)[0]
     return {key: value for key, value in figures.items() if load.rate or key[0] != "p"}
 

@@ -1,4 +1,4 @@
-"""The systems that are measured. Each is three servers on loopback, and a load program."""
+"""The systems that are measured. Each is servers on loopback, usually three, and a load program."""
 import ctypes
 import os
 import subprocess
@@ -29,7 +29,7 @@ def network_leave() -> bool:
 
 
 class System:
-    """The constructor builds what is missing, so that start() can be timed."""
+    """The constructor builds what the servers need, so that start() can be timed."""
 
     consumes = True
 
@@ -92,17 +92,18 @@ class Floor(System):
 
 class Brokers(System):
     """Millrace or Apache Kafka. With `-tls`: SASL_SSL, ACLs, and TLS between the brokers.
-    `NAME@FILE` runs that binary of Millrace."""
+    With `-single`: one node. `NAME@FILE` runs that binary of Millrace."""
 
     def __init__(self, name: str, folder: Path) -> None:
         super().__init__(name, folder)
         name, _, binary = name.partition("@")
-        self.program = build("load", "tests/bench/steps.c")
-        self.cluster = Cluster(name.removesuffix("-tls"), folder)
+        self.nodes = 1 if "-single" in name else 3
+        self.cluster = Cluster(name.removesuffix("-tls").replace("-single", ""), folder)
         self.authority: Path | None = None
         if binary:
             self.cluster.command[:0] = ["env", f"MILLRACE={binary}"]
-        self.set({"default.replication.factor": 3, "min.insync.replicas": 2})
+        self.set({"default.replication.factor": self.nodes,
+                  "min.insync.replicas": min(self.nodes, 2)})
         if name.endswith("-tls"):
             self.secure()
 
@@ -135,17 +136,18 @@ class Brokers(System):
             "super.users": "User:CN=node"})
 
     def start(self) -> None:
-        self.cluster.do("up", "3")
+        self.cluster.do("up", str(self.nodes))
 
     def load(self) -> list[str]:
+        program = build("load", "tests/bench/steps.c")
         if self.authority is None:
-            return [str(self.program), self.cluster.do("bootstrap")]
+            return [str(program), self.cluster.do("bootstrap")]
         return ["env", "CLIENT_SETTINGS=security.protocol=SASL_SSL sasl.mechanism=PLAIN "
                 f"sasl.username=a sasl.password=b ssl.ca.location={self.authority}",
-                str(self.program), self.addresses()]
+                str(program), self.addresses()]
 
     def pids(self) -> list[int]:
-        return self.cluster.pids()
+        return self.cluster.pids(self.nodes)
 
     def stop(self) -> None:
         subprocess.run([*self.cluster.command, "down"], capture_output=True, check=False)

@@ -40,8 +40,8 @@ class Cluster:
             raise RuntimeError(f"{' '.join(words)} failed: {done.stdout}{done.stderr}")
         return done.stdout.strip()
 
-    def pids(self):
-        return [int(self.do("pid", str(node))) for node in (1, 2, 3)]
+    def pids(self, nodes=3):
+        return [int(self.do("pid", str(node + 1))) for node in range(nodes)]
 
 
 def build(name, *sources):

@@ -5,17 +5,21 @@
 //
 //	measuring
 //	acknowledged RECORDS SECONDS
-//	latency P50_MS P99_MS            a record's time begins when it was due
+//	latency P50_MS P99_MS MAX_MS     a record's time begins when it was due
 //
+// With -trace it sends until its input ends, and then prints DUE_UNIX_S MS for each record.
 // With -fill it only writes that many records, and with -read it only reads that many.
 package main
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"flag"
 	"fmt"
+	"io"
 	"log"
 	"math/rand/v2"
 	"os"
@@ -45,6 +49,7 @@ var (
 	duration   = flag.Duration("duration", 4*time.Second, "of the measurement")
 	fill       = flag.Int("fill", 0, "records to write, without a measurement")
 	read       = flag.Int("read", 0, "records to read from the start, without a measurement")
+	trace      = flag.Bool("trace", false, "print the time of each record; needs a rate")
 
 	forever = context.Background()
 	value   = make([]byte, 1024)
@@ -111,12 +116,18 @@ func consume(count int) {
 	}
 }
 
+type sample struct {
+	due  time.Time
+	took time.Duration
+}
+
 type measurement struct {
 	from, until  time.Time
+	stopped      atomic.Pointer[time.Time] // ends a measurement before `until`
 	acknowledged atomic.Int64
 	open         sync.WaitGroup // senders, and measured records without an answer
 	lock         sync.Mutex
-	took         []time.Duration
+	samples      []sample
 }
 
 func (m *measurement) send(c *kgo.Client, due time.Time) {
@@ -130,7 +141,7 @@ func (m *measurement) send(c *kgo.Client, due time.Time) {
 		m.acknowledged.Add(1)
 		if timed {
 			m.lock.Lock()
-			m.took = append(m.took, time.Since(due))
+			m.samples = append(m.samples, sample{due, time.Since(due)})
 			m.lock.Unlock()
 			m.open.Done()
 		}
@@ -141,7 +152,7 @@ func (m *measurement) pace(clients []*kgo.Client) {
 	began := time.Now()
 	for i := 0; ; i++ {
 		due := began.Add(time.Duration(i) * time.Second / time.Duration(*rate))
-		if due.After(m.until) {
+		if at := m.stopped.Load(); due.After(m.until) || at != nil && due.After(*at) {
 			return
 		}
 		if wait := time.Until(due); wait > 0 {
@@ -173,12 +184,30 @@ func measure(clients []*kgo.Client) {
 	time.Sleep(time.Until(m.until))
 	fmt.Println("acknowledged", m.acknowledged.Load()-before, time.Since(began).Seconds())
 	m.open.Wait()
-	if len(m.took) == 0 {
+	if len(m.samples) == 0 {
 		log.Fatal("no record was sent in the time of the measurement")
 	}
-	slices.Sort(m.took)
-	fmt.Println("latency", m.took[len(m.took)/2].Seconds()*1000,
-		m.took[len(m.took)*99/100].Seconds()*1000)
+	slices.SortFunc(m.samples, func(a, b sample) int { return cmp.Compare(a.took, b.took) })
+	ms := func(rank int) float64 { return m.samples[rank].took.Seconds() * 1000 }
+	count := len(m.samples)
+	fmt.Println("latency", ms(count/2), ms(count*99/100), ms(count-1))
+}
+
+// It prints only at the end, so that no record waits for the output.
+func follow(clients []*kgo.Client) {
+	m := &measurement{from: time.Now(), until: time.Now().Add(24 * time.Hour)}
+	m.open.Go(func() { m.pace(clients) })
+	fmt.Println("measuring")
+	_, err := io.Copy(io.Discard, os.Stdin)
+	must(err)
+	now := time.Now()
+	m.stopped.Store(&now)
+	m.open.Wait()
+	out := bufio.NewWriter(os.Stdout)
+	for _, s := range m.samples {
+		fmt.Fprintf(out, "%.6f %.3f\n", float64(s.due.UnixMicro())/1e6, s.took.Seconds()*1000)
+	}
+	must(out.Flush())
 }
 
 func main() {
@@ -200,5 +229,9 @@ func main() {
 		write(clients[len(clients)-1], min(*partitions, 3), 1) // connects to each broker
 	}
 	go consume(-1)
-	measure(clients)
+	if *trace {
+		follow(clients)
+	} else {
+		measure(clients)
+	}
 }
