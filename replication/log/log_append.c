@@ -297,6 +297,13 @@ static enum error_code before_batch(struct log *log, const struct batch_header *
     return err;
 }
 
+/* An empty batch with a base timestamp is none of compaction's: it fills a mirror's lost range. */
+static bool is_compacted(const struct batch_header *h, int64_t expected_offset)
+{
+    return h->base_offset > expected_offset || (h->records_count <= h->last_offset_delta &&
+                                                (h->records_count > 0 || h->base_timestamp < 0));
+}
+
 enum error_code log_append_as_follower(struct log *log, struct slice records, int64_t now_ms)
 {
     struct slice batch, rest = records;
@@ -310,7 +317,7 @@ enum error_code log_append_as_follower(struct log *log, struct slice records, in
         enum error_code err = before_batch(log, &h, &run, now_ms);
         if (err != ERR_NONE)
             return err;
-        int gaps_err = h.base_offset > expected ? log_note_gaps(log) : 0;
+        int gaps_err = is_compacted(&h, expected) ? log_note_gaps(log) : 0;
         if (gaps_err != 0)
             return log_disk_error(log, "note gaps", gaps_err);
         run.size += batch.size;

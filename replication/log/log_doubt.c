@@ -68,6 +68,11 @@ int log_note_gaps(struct log *log)
     return put_note(log, LOG_GAPS_FILE, &log->has_gaps);
 }
 
+bool log_has_copied_compacted(const struct log *log)
+{
+    return log->has_gaps;
+}
+
 int log_note_unsure_epochs(struct log *log)
 {
     return log->epochs_unsure ? put_note(log, LOG_MIXED_EPOCHS_FILE, &log->has_mixed_epochs) : 0;

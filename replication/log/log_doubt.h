@@ -31,6 +31,9 @@ void log_doubt_offset(struct log *log, int64_t offset);
  * without a look at the file. After this call, a read from `offset` checks such a batch as well. */
 void log_check_recent(struct log *log, int64_t offset);
 
+/* Whether the log has ever taken batches from which a compaction elsewhere had removed records. */
+bool log_has_copied_compacted(const struct log *log);
+
 /* Shortens a leader's answer to what comes before a gap, if this log was never compacted. The topic
  * may have been compacted before this replica was made, or a batch's offset may be damaged, which
  * no checksum covers. A damaged batch would reach into the next one, or beyond the leader's end. So
