@@ -16,6 +16,7 @@
 
 #define WANTED_TIMEOUT_MS 5000
 #define COMPLAIN_MS       10000
+#define CATCH_UP_MS       50000 /* for a member that is to vote; it may need a large snapshot */
 
 struct change_request {
     struct raft_change req;
@@ -42,6 +43,7 @@ static void change(struct quorum *q, enum member_change what, raft_id id, const 
     struct change_request *c = mem_zalloc(sizeof(*c));
     c->q = q;
     int rv = 0;
+    raft_set_max_catch_up_round_duration(&q->raft, CATCH_UP_MS);
     raft_side_send_at_once(q, true);
     if (what == MEMBER_ADD)
         rv = raft_add(&q->raft, &c->req, id, address, change_done);
@@ -191,7 +193,7 @@ static struct voters_member member_of(const struct quorum *q, const struct image
     bool drained = drain_is_wanted(img, node_id);
     /* A new leader has not heard all members yet. So the silence of voters and drained members is
      * counted from the beginning of its leadership. But a standby gets a vote only if it was heard:
-     * one that has stopped would block all other changes until its own change fails. */
+     * one that has stopped would delay all other changes until its own change fails. */
     int64_t heard_ms = raft_side_heard_ms(q, s->id);
     if (s->role == RAFT_VOTER || drained)
         heard_ms = MAX(heard_ms, q->members.lead_since_ms);
@@ -281,8 +283,19 @@ static void nearer_hand_over(struct quorum *q, const struct voters_member *membe
     voters_step_take(q, &(struct voters_change){VOTERS_HAND_OVER, m, reason});
 }
 
+/* A member catches up before it gets its vote, and no other change can begin meanwhile. libraft
+ * would wait as long for a dead member as for a slow one. Without time left, it gives up at its
+ * next tick. */
+static void silent_promotion_end(struct quorum *q)
+{
+    raft_id id = raft_state(&q->raft) == RAFT_LEADER ? q->raft.leader_state.promotee_id : 0;
+    if (id != 0 && !members_heard_lately(q, id))
+        raft_set_max_catch_up_round_duration(&q->raft, 0);
+}
+
 void members_turn(struct quorum *q)
 {
+    silent_promotion_end(q);
     if (!q->ready || !q->formed || q->stopping || q->options.restore || q->members.changing ||
         q->transferring || raft_state(&q->raft) != RAFT_LEADER || forgetful_remove(q))
         return;

@@ -345,7 +345,6 @@ int raft_side_open(struct quorum *q)
     raft_set_snapshot_trailing(&q->raft, (unsigned)q->options.snapshot_trailing);
     raft_set_install_snapshot_timeout(&q->raft, INSTALL_MS_MIN);
     raft_set_max_catch_up_rounds(&q->raft, 100);
-    raft_set_max_catch_up_round_duration(&q->raft, 50 * 1000);
     return 0;
 }
 

@@ -3,7 +3,7 @@ import shutil
 import subprocess
 import time
 
-from commands import BINARY, command, run_at
+from commands import BINARY, await_voters, command, run_at
 from load import Load
 from messages import ask
 from millrace_cluster import until
@@ -139,3 +139,14 @@ def test_a_move_that_was_waited_for_has_ended_on_every_broker(cluster):
                        "--wait")
         assert moved.returncode == 0, moved.stderr
         assert list(cluster.seen_by(far, topic)[0].replicas) == [target]
+
+
+def test_a_node_that_dies_before_it_gets_its_vote_does_not_hold_up_the_next_one(make_cluster):
+    """Node 4 comes first for the vote of a drained voter. The controller has only just heard it."""
+    cluster = make_cluster(5)
+    leaving, *staying = sorted({1, 2, 3}, key=lambda node: node == cluster.controller())
+    properties = cluster.dir / f"node-{staying[0]}" / "server.properties"
+    cluster.kill(4)
+    with subprocess.Popen([BINARY, "cluster", "drain", properties, str(leaving)]):
+        await_voters(cluster, {*staying, 5}, 5)
+    assert "change=voter node=4" in cluster.log(staying[1]), "its promotion had not begun"
