@@ -49,6 +49,7 @@ var (
 	duration   = flag.Duration("duration", 4*time.Second, "of the measurement")
 	fill       = flag.Int("fill", 0, "records to write, without a measurement")
 	read       = flag.Int("read", 0, "records to read from the start, without a measurement")
+	backoff    = flag.Duration("backoff", 0, "added to the wait at each retry; 0: franz-go's own")
 	trace      = flag.Bool("trace", false, "print the time of each record; needs a rate")
 
 	forever = context.Background()
@@ -69,6 +70,11 @@ func client(options ...kgo.Opt) *kgo.Client {
 		trusted.AppendCertsFromPEM(pem)
 		options = append(options, kgo.DialTLSConfig(&tls.Config{RootCAs: trusted}),
 			kgo.SASL(plain.Auth{User: "a", Pass: "b"}.AsMechanism()))
+	}
+	if *backoff > 0 {
+		options = append(options, kgo.RetryBackoffFn(func(tries int) time.Duration {
+			return time.Duration(tries) * *backoff
+		}))
 	}
 	c, err := kgo.NewClient(append(options, kgo.SeedBrokers(strings.Split(*brokers, ",")...),
 		kgo.MetadataMinAge(100*time.Millisecond), kgo.DisableClientMetrics())...)
