@@ -6,9 +6,35 @@
 #include <stdlib.h>
 
 #include "proto/base/clock.h"
+#include "proto/base/vec.h"
 #include "proto/base/waiting.h"
 
-#define SMALL_BYTES (64 << 10) /* to free so much takes no longer than to change a name */
+#define SMALL_BYTES     (64 << 10) /* to free so much takes no longer than to change a name */
+#define PIECE_BYTES_MIN (32 << 10) /* a smaller read or write is no piece: a header, or an index */
+
+static _Thread_local bool in_background;
+
+void disk_background_begin(void)
+{
+    in_background = true;
+}
+
+void disk_background_end(void)
+{
+    in_background = false;
+}
+
+/* Also where waiting for the disk is allowed as an exception, waiting for a turn is not. */
+static bool may_await_turn(void)
+{
+    return !thread_has_role(&NET) && !thread_has_role(&FLUSH) && thread_brief_locks() == 0;
+}
+
+static bool is_piece(const struct disk *d, size_t size)
+{
+    return in_background && size >= PIECE_BYTES_MIN && may_await_turn() &&
+           atomic_load(&d->pieces.on);
+}
 
 static struct meter_call *begin(struct disk *d)
 {
@@ -57,6 +83,8 @@ static int disk_sync(void *arg, struct fs_file file)
     bool unlocked = waiting_begin(WAITING_SURELY);
     int64_t began_us = clock_monotonic_us();
     struct meter_call *call = meter_begin(&d->meter, began_us);
+    if (thread_has_role(&FLUSH))
+        atomic_store_explicit(&d->pieces.commit_us, began_us, memory_order_relaxed);
     int err = end(d, call, d->below->sync(d->below->arg, file));
     if (err == 0)
         meter_synced(&d->meter, began_us, clock_monotonic_us());
@@ -79,14 +107,15 @@ static int disk_sync_dir(void *arg, const char *path)
 /* --- Calls that free a file --- */
 
 struct last_close {
-    const struct fs *fs;
+    struct disk *disk;
     struct fs_file file;
+    int64_t bytes;
 };
 
 static void last_close_run(void *arg)
 {
     struct last_close *c = arg;
-    c->fs->close(c->fs->arg, c->file);
+    pieces_free(c->disk, c->file, c->bytes);
     free(c);
 }
 
@@ -96,29 +125,27 @@ static void disk_later(void *arg, void (*run)(void *job), void *job)
     work_queue_add(d->closer, run, job);
 }
 
-/* A flush thread counts as well, because commits wait for it. */
-static bool frees_later(const struct disk *d)
-{
-    return d->below->unlinked_bytes != NULL &&
-           (waiting_holds_others_up() || thread_has_role(&FLUSH));
-}
-
 static void disk_close(void *arg, struct fs_file file)
 {
     struct disk *d = arg;
-    if (!frees_later(d) || d->below->unlinked_bytes(d->below->arg, file) <= SMALL_BYTES) {
+    int64_t bytes =
+        d->below->unlinked_bytes != NULL ? d->below->unlinked_bytes(d->below->arg, file) : 0;
+    if (bytes <= SMALL_BYTES) {
         d->below->close(d->below->arg, file);
-        return;
+    } else if (may_await_turn()) {
+        pieces_free(d, file, bytes);
+    } else {
+        struct last_close *c = mem_alloc(sizeof(*c));
+        *c = (struct last_close){d, file, bytes};
+        disk_later(d, last_close_run, c);
     }
-    struct last_close *c = mem_alloc(sizeof(*c));
-    *c = (struct last_close){d->below, file};
-    disk_later(d, last_close_run, c);
 }
 
-/* Opens a file that is about to lose its name, if this thread must not free it. */
+/* Opens a file that is about to lose its name, so that disk_close() frees it. */
 static bool keep(const struct disk *d, const char *path, struct fs_file *file)
 {
-    return frees_later(d) && d->below->open(d->below->arg, path, FS_READ, file) == 0;
+    return d->below->unlinked_bytes != NULL &&
+           d->below->open(d->below->arg, path, FS_READ, file) == 0;
 }
 
 static int disk_remove(void *arg, const char *path)
@@ -137,7 +164,8 @@ static int disk_rename(void *arg, const char *from, const char *to)
 {
     struct disk *d = arg;
     struct fs_file file;
-    bool unlocked = waiting_begin(WAITING_MAYBE), kept = keep(d, to, &file);
+    bool unlocked = waiting_begin(WAITING_MAYBE);
+    bool kept = !may_await_turn() && keep(d, to, &file); /* a large one is open anyway */
     struct meter_call *call = begin(d);
     int err = end(d, call, d->below->rename(d->below->arg, from, to));
     if (kept)
@@ -160,7 +188,14 @@ static int disk_write(void *arg, struct fs_file file, const struct iovec *parts,
 {
     struct disk *d = arg;
     struct meter_call *call = begin(d);
-    return end(d, call, d->below->write(d->below->arg, file, parts, count, position));
+    int err = end(d, call, d->below->write(d->below->arg, file, parts, count, position));
+    size_t size = 0;
+    FOR_EACH (part, parts, count)
+        size += part->iov_len;
+    atomic_fetch_add_explicit(&d->pieces.written_bytes, (int64_t)size, memory_order_relaxed);
+    if (err == 0 && is_piece(d, size))
+        pieces_wrote(d, file, position, (int64_t)size);
+    return err;
 }
 
 static int disk_truncate(void *arg, struct fs_file file, int64_t size)
@@ -183,8 +218,13 @@ static int disk_make_dir(void *arg, const char *path)
 static int64_t disk_read(void *arg, struct fs_file file, void *out, size_t size, int64_t position)
 {
     struct disk *d = arg;
-    bool unlocked = waiting_begin(WAITING_MAYBE);
+    struct pieces_turn turn;
+    bool in_turn = is_piece(d, size), unlocked = waiting_begin(WAITING_MAYBE);
+    if (in_turn)
+        pieces_turn_begin(d, &turn);
     int64_t got = d->below->read(d->below->arg, file, out, size, position);
+    if (in_turn)
+        pieces_turn_end(d, &turn, 0);
     waiting_end(unlocked);
     return got;
 }
@@ -199,6 +239,11 @@ static void disk_write_back(void *arg, struct fs_file file)
 {
     struct disk *d = arg;
     d->below->write_back(d->below->arg, file);
+}
+
+static void disk_write_out(void *arg, struct fs_file file, int64_t position, int64_t size)
+{
+    pieces_write_out(arg, file, position, size);
 }
 
 static int disk_direct(void *arg, struct fs_file file, bool on)
@@ -243,7 +288,7 @@ static int64_t disk_written_ms(void *arg, const char *path)
     return d->below->written_ms(d->below->arg, path);
 }
 
-void disk_init(struct disk *d, const struct fs *below)
+void disk_init(struct disk *d, const struct fs *below, const char *path)
 {
     d->fs = (struct fs){.arg = d,
                         .files = below->files,
@@ -259,6 +304,7 @@ void disk_init(struct disk *d, const struct fs *below)
                         .read = disk_read,
                         .uncache = disk_uncache,
                         .write_back = disk_write_back,
+                        .write_out = disk_write_out,
                         .direct = disk_direct,
                         .reserve = disk_reserve,
                         .size = disk_size,
@@ -267,6 +313,8 @@ void disk_init(struct disk *d, const struct fs *below)
                         .written_ms = disk_written_ms,
                         .later = disk_later};
     d->below = below;
+    d->path = path;
+    pieces_init(&d->pieces);
     d->closer = work_queue_new("closer", 1);
     meter_init(&d->meter, clock_monotonic_us());
 }
@@ -274,5 +322,6 @@ void disk_init(struct disk *d, const struct fs *below)
 void disk_deinit(struct disk *d)
 {
     work_queue_free(d->closer);
+    pieces_deinit(&d->pieces);
     meter_deinit(&d->meter);
 }

@@ -5,18 +5,24 @@
  * The kernel frees a file when it has no name and is closed. If the caller would hold others up
  * (proto/base/waiting.h), a thread of the disk does that close. So such a caller may remove and
  * replace files: it only changes their names.
+ *
+ * Freeing, write_out(), and the large reads and writes of a background thread go to the disk in
+ * pieces (pieces.h).
  */
 #pragma once
 
 #include "proto/base/thread.h"
 #include "proto/base/work_queue.h"
 #include "replication/disk/meter.h"
+#include "replication/disk/pieces.h"
 #include "replication/log/files/fs.h"
 
 struct disk {
     struct fs fs;           /* constant */
     const struct fs *below; /* constant */
+    const char *path;       /* constant: of the log folder */
     struct meter meter;
+    struct pieces pieces;
     struct work_queue *closer;
     atomic_int denials; /* how many calls have failed with fs_is_denied() */
     atomic_bool broken; /* a sync has failed, or the device has: the page cache may be wrong */
@@ -30,5 +36,11 @@ struct disk_refusal {
 };
 struct disk_refusal *disk_last_refusal(void);
 
-void disk_init(struct disk *d, const struct fs *below);
+/* Between these two, what the calling thread reads and writes is background work, on any disk. No
+ * commit may wait for the thread meanwhile. */
+void disk_background_begin(void);
+void disk_background_end(void);
+
+/* `path` is borrowed. */
+void disk_init(struct disk *d, const struct fs *below, const char *path);
 void disk_deinit(struct disk *d);

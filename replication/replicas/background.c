@@ -50,7 +50,7 @@ static void tick_one(struct replica *r, struct age age)
     struct partition_effects fx = {0};
     mutex_lock(&r->lock);
     int64_t now_ms = clock_monotonic_ms();
-    bool removed = state_is_removed(e->state);
+    bool removed = state_is_removed(e->state), unwritten = false;
     if (r->partition != NULL) {
         replica_note_places(e);
         partition_check_starts(r->partition, age);
@@ -58,12 +58,13 @@ static void tick_one(struct replica *r, struct age age)
         replica_effects(e, &fx);
         if (e->flush == FLUSH_IDLE && flush_is_due(e))
             flush_queue(e);
+        unwritten = e->write_caching && write_back_tick(e, now_ms);
         if (log_last_deleted(partition_log(r->partition)) != NULL)
             atomic_store(&replica_log_dir(e)->has_deleted, true);
     }
     atomic_store(&replica_log_dir(e)->changed, true);
     e->busy = false;
-    if (needs_ticks(e, now_ms))
+    if (unwritten || needs_ticks(e, now_ms))
         replica_set_busy(e);
     mutex_unlock(&r->lock);
     if (removed)

@@ -166,7 +166,9 @@ struct job {
 static void job_run(void *arg)
 {
     struct job *job = arg;
+    disk_background_begin();
     job->cleaner->result = compact_replica(job->cleaner, job->replica, job->now_ms);
+    disk_background_end();
     replica_unref(job->replica);
     job->dir->compacts = false;
     rest_cut(&job->cleaner->working);

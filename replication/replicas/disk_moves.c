@@ -217,15 +217,15 @@ static bool ask(struct replica_entry *e, struct move *move, struct piece *out) H
     return true;
 }
 
-static int read_piece(const struct replica_entry *e, struct move *move, struct file_range *range)
+static int read_piece(struct move *move, struct file_range *range)
 {
     buffer_clear(&move->piece);
     if (range->size == 0)
         return 0;
     size_t size = (size_t)range->size;
     uint8_t *to = buffer_reserve(&move->piece, size);
-    int64_t got = e->owner->fs->read(e->owner->fs->arg, (struct fs_file){range->fd}, to, size,
-                                     range->position);
+    const struct fs *fs = ((const struct segment *)range->owner)->fs;
+    int64_t got = fs->read(fs->arg, (struct fs_file){range->fd}, to, size, range->position);
     range->release(range->owner);
     move->piece.size = got == (int64_t)size ? size : 0;
     return got < 0 ? (int)got : got == (int64_t)size ? 0 : -EIO;
@@ -264,7 +264,7 @@ static int64_t copy_piece(struct replica_entry *e, struct move *move)
     bool online = ask(e, move, &piece);
     uint64_t cuts = e->cuts;
     mutex_unlock(&e->base.lock);
-    int err = read_piece(e, move, &piece.read.log.range);
+    int err = read_piece(move, &piece.read.log.range);
     mutex_lock(&e->base.lock);
     /* After a truncation the bytes may be those of other records, which do not follow the copy. */
     bool stale = e->cuts != cuts || loan_hides(e);
@@ -346,7 +346,7 @@ static struct log *swap(struct replica_entry *e, struct move *move) HOLDS(e->bas
     while (bytes > 0 && copied < NEAR_BYTES) {
         if (!ask(e, move, &piece))
             return NULL;
-        bytes = take(move, &piece, read_piece(e, move, &piece.read.log.range));
+        bytes = take(move, &piece, read_piece(move, &piece.read.log.range));
         copied += bytes;
     }
     if (bytes != 0 || state_is_removed(e->state) || !may_swap(e, move))
@@ -371,10 +371,10 @@ static struct log *swap(struct replica_entry *e, struct move *move) HOLDS(e->bas
 /* Makes the new folder's name durable, then removes the old folder's name, and only then allows new
  * records to count. 0 or -errno. After an error both folders stay, and the old one has everything
  * that ever counted. */
-static int settle(struct replica_entry *e, const struct log *now, struct log *before)
+static int settle(struct replica_entry *e, const struct log *now, struct log *before, int from)
 {
     char retired[FS_PATH_MAX], parent[FS_PATH_MAX];
-    const struct fs *fs = e->owner->fs;
+    const struct fs *fs = e->owner->dirs[from].fs;
     int err = log_sync_folder(now);
     if (err != 0) {
         log_close(before);
@@ -434,7 +434,7 @@ static bool change_places(struct replica_entry *e, struct move *move)
         return false;
     }
     dirs_recount(e->owner, from, move->dir);
-    int err = settle(e, now, before);
+    int err = settle(e, now, before, from);
     if (err != 0)
         flushes_return(e, strerror(-err));
     else
@@ -516,10 +516,12 @@ static enum progress could_not(struct replica_entry *e, struct move *move, int e
 static enum progress copy_on(struct mover *m, struct replica_entry *e, struct move *move)
 {
     int64_t started_us = clock_monotonic_us(), copied = 0, bytes = 1;
+    disk_background_begin();
     for (int i = 0; i < TURN_PIECES && bytes > 0 && !atomic_load(&m->stopping); i++) {
         bytes = copy_piece(e, move);
         copied += MAX(bytes, (int64_t)0);
     }
+    disk_background_end();
     int err = bytes < 0 ? (int)bytes : sync_copy(move);
     note_copied(e, move);
     if (err != 0)

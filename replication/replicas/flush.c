@@ -63,6 +63,8 @@ bool flush_is_due(const struct replica_entry *e)
 
 void flush_queue(struct replica_entry *e)
 {
+    if (write_back_defers(e))
+        return;
     e->dirty = e->flush != FLUSH_IDLE; /* the next flush follows the one that is under way */
     if (e->dirty)
         return;

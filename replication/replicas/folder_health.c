@@ -24,6 +24,11 @@ struct folder_syncs replicas_folder_syncs(struct replicas *rs, int index)
     return meter_syncs(&rs->dirs[index].disk.meter);
 }
 
+const struct fs *replicas_folder_fs(struct replicas *rs, int index)
+{
+    return rs->dirs[index].fs;
+}
+
 static void probe_run(void *arg)
 {
     struct log_dir *dir = arg;

@@ -20,3 +20,6 @@ void replicas_folder_each(struct replicas *rs, int index,
                           void *arg);
 
 struct folder_syncs replicas_folder_syncs(struct replicas *rs, int index);
+
+/* The folder's file operations, for other files on its disk. They share its budget. */
+const struct fs *replicas_folder_fs(struct replicas *rs, int index);

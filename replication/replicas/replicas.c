@@ -52,6 +52,8 @@ void replica_effects(struct replica_entry *e, const struct partition_effects *fx
         waiters_wake(e, WAIT_APPENDED_DATA, ERR_NONE);
     if (fx->appended && flush_is_due(e))
         flush_queue(e);
+    else if (fx->appended && e->write_caching)
+        write_back_appended(e);
     if (fx->propose && up->propose_isr != NULL)
         up->propose_isr(up->arg, &fx->proposal);
 }
@@ -128,6 +130,7 @@ static bool is_known(const struct replica *r, const struct batch_header *header)
 static void replicas_free(struct replicas *rs)
 {
     FOR_EACH (dir, rs->dirs, rs->dirs_count) {
+        work_queue_free(dir->write_backs);
         work_queue_free(dir->prober);
         work_queue_free(dir->keeper);
         work_queue_free(dir->roles);
@@ -203,7 +206,7 @@ enum error_code replicas_open(const struct replicas_options *options, const stru
     if (fs->arg == NULL) /* these are the operating system's files */
         rs->file_table.arg = rs->file_table.files;
     FOR_EACH (dir, rs->dirs, rs->dirs_count) {
-        disk_init(&dir->disk, rs->fs);
+        disk_init(&dir->disk, rs->fs, dir->path);
         dir->fs = &dir->disk.fs;
         dir->flushers = work_queue_new("flush", MAX(options->flush_threads, 1));
         dir->prober = work_queue_new("probe", 1);
@@ -211,6 +214,7 @@ enum error_code replicas_open(const struct replicas_options *options, const stru
         dir->roles = work_queue_new("roles", 1);
         dir->remover = work_queue_new("remover", 1);
         dir->cleaner = work_queue_new("compactor", 1);
+        dir->write_backs = work_queue_new("write-back", 1);
         mutex_init(&dir->meta_lock);
         mutex_init(&dir->outage.lock);
         list_init(&dir->outage.left_behind);
@@ -241,8 +245,11 @@ bool replicas_load(struct replicas *rs)
     if (!all)
         return false;
     reserve_open(rs);
-    FOR_EACH (dir, rs->dirs, rs->dirs_count) /* later, there may be no room for a first thread */
+    FOR_EACH (dir, rs->dirs, rs->dirs_count) { /* later, there may be no room for a first thread */
         work_queue_add(dir->flushers, nothing, NULL);
+        work_queue_add(dir->write_backs, nothing, NULL);
+        atomic_store(&dir->disk.pieces.on, true);
+    }
     rest_init(&rs->rest);
     rs->cleaner = cleaner_start(rs, &rs->options.cleaner);
     rs->scrubber = scrubber_start(rs, &rs->options.scrubber);
@@ -635,6 +642,8 @@ enum error_code replica_fetched(struct replicas *rs, struct replica *r,
     if (r->partition != NULL && ENTRY(r)->state != REPLICA_REPLACING &&
         (answer->records.size == 0 || !disk_is_full(r))) {
         err = partition_fetched(r->partition, answer, clock_wall_ms(), &fx);
+        if (fx.appended)
+            write_back_fetched(ENTRY(r), answer->high_watermark);
         *flush_pending = (fx.appended && !ENTRY(r)->write_caching) || store_start(ENTRY(r));
         replica_effects(ENTRY(r), &fx);
         replica_check_log(ENTRY(r), err, "append as follower");
@@ -662,6 +671,8 @@ static void close_unloaded(struct replicas *rs)
 static void close_loaded(struct replicas *rs)
 {
     atomic_store(&rs->stopping, true);
+    FOR_EACH (dir, rs->dirs, rs->dirs_count)
+        atomic_store(&dir->disk.pieces.on, false);
     rest_end(&rs->rest);
     pthread_join(rs->background, NULL);
     mover_stop(rs->mover);
@@ -670,6 +681,7 @@ static void close_loaded(struct replicas *rs)
     FOR_EACH (dir, rs->dirs, rs->dirs_count) {
         work_queue_stop(dir->keeper);
         work_queue_stop(dir->roles);
+        work_queue_stop(dir->write_backs);
     }
     remover_stop(rs);
     shelf_stop(rs->shelf);

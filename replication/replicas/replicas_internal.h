@@ -17,6 +17,7 @@
 #include "replication/replicas/loan.h"
 #include "replication/replicas/replica_state.h"
 #include "replication/replicas/replicas.h"
+#include "replication/replicas/write_back.h"
 #include "replication/scrub/repair.h"
 #include "replication/scrub/scrub.h"
 
@@ -57,6 +58,7 @@ struct replica_entry {
     int64_t flushed_ms;     /* when the last flush ended */
     bool dirty;             /* something was appended since the running flush began */
     struct list flush_link;
+    struct write_back write_back;
     struct loan loan;
     bool lacks_role;            /* the role of the last replicas_apply() still waits for the disk */
     enum error_code role_error; /* roles.c: the result of the folder's thread */
@@ -123,7 +125,7 @@ struct log_dir {
     struct disk disk;
     struct work_queue *flushers;
     atomic_int flushers_busy;
-    struct work_queue *prober, *keeper, *roles, *remover, *cleaner;
+    struct work_queue *prober, *keeper, *roles, *remover, *cleaner, *write_backs;
     atomic_uint chores;      /* enum chore: what the keeper was asked for */
     atomic_bool changed;     /* a replica was busy since the checkpoints were written */
     atomic_bool has_deleted; /* a log has deleted segments, whose files are still there */
@@ -138,6 +140,7 @@ struct log_dir {
     atomic_bool cordoned; /* takes no new replicas */
     bool is_new;          /* its meta.properties named no cluster when this process started */
     bool clean;           /* it had a clean-shutdown marker */
+    bool had_journal;     /* before this start; written while loading */
     int64_t clean_epoch;  /* the broker epoch in the marker; -1: none */
     char closed_by[UUID_TEXT_SIZE]; /* the process id in the marker */
     char id[UUID_TEXT_SIZE];        /* its directory.id; "": not known */

@@ -129,7 +129,9 @@ static int read_segment(struct scrubber *s, struct visit *v)
     int rc = index_audit_load(&v->audit);
     while (rc >= 0 && reading->position < reading->size && !must_stop(s, v->r)) {
         int64_t before = reading->position;
+        disk_background_begin();
         rc = scrub_step(seg, reading, reading->size);
+        disk_background_end();
         s->bytes += reading->position - before;
         if (!v->urgent && !v->active && reading->position > before) /* others are being read */
             seg->fs->uncache(seg->fs->arg, seg->log.file, before, reading->position - before);

@@ -254,6 +254,16 @@ static bool item_settle(struct item *item, const struct store_call *call)
     return tell;
 }
 
+/* Otherwise the kernel would write many chunks at once. The readers do not wait for this. */
+static void write_out(const struct fs *fs, const struct store_call *call)
+{
+    struct fs_file file;
+    if (fs->write_out == NULL || fs->open(fs->arg, call->path, FS_READ, &file) != 0)
+        return;
+    fs_write_out(fs, file, 0, call->size);
+    fs->close(fs->arg, file);
+}
+
 static void load_done(struct store_call *call)
 {
     struct load *load = CONTAINER_OF(call, struct load, call);
@@ -270,10 +280,12 @@ static void load_done(struct store_call *call)
         LOG_ERROR("could not read from the store",
                   "key=%s reason=\"%s\" next=\"consumers wait, nothing is skipped\"", call->key,
                   call->reason);
-    store_call_deinit(call);
-    free(load);
     trim(cache, item, INT64_MIN);
     cache->parts.loaded(cache->parts.arg, key.topic_id, key.partition);
+    if (call->err == 0 && call->path != NULL)
+        write_out(fs, call);
+    store_call_deinit(call);
+    free(load);
 }
 
 static void load_begin(struct tier_cache *cache, const struct tier_ask *ask, struct item_key key)

@@ -4,6 +4,8 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "replication/disk/disk.h"
+
 #define BLOCK_BYTES (256 << 10)
 
 void object_deinit(struct object *o)
@@ -105,7 +107,9 @@ int object_make(struct job *job, struct object *o, int64_t from, int64_t end)
         err = read_range(job, b, end, &read);
         if (err != 0 || read.range.size == 0)
             break;
+        disk_background_begin();
         err = add_range(b, &read.range, end);
+        disk_background_end();
         if (err == -EBADMSG && job->hands->check != NULL)
             (void)job->hands->check(job->r, &read);
         if (read.range.size == 0) /* the check has released it */

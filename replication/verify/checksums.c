@@ -5,6 +5,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/comparison.h"
+#include "replication/disk/disk.h"
 #include "replication/log/log_owner.h"
 #include "replication/verify/newest.h"
 #include "replication/verify/walk.h"
@@ -89,7 +90,9 @@ static enum error_code read_on(struct checksums *cs, struct replica *r, const st
            await_turn(cs, deadline_us)) {
         int64_t began_us = clock_monotonic_us();
         w->read_bytes = 0;
+        disk_background_begin();
         err = walk_step(w, r, reader->to, reader->visit, reader->arg);
+        disk_background_end();
         out->read_bytes += w->read_bytes;
         cs->free_us = began_us + scrub_pause_us(w->read_bytes, 0, cs->bytes_per_second);
         if (reader->full != NULL && w->offset == from) /* the next question would begin anew */

@@ -14,6 +14,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
+#include "replication/replicas/folder_health.h"
 #include "replication/replicas/reads/first_read.h"
 #include "replication/replicas/reads/reads.h"
 #include "replication/replicas/reads/tier_reads.h"
@@ -275,23 +276,28 @@ static void loaded(void *arg, struct uuid topic_id, int32_t partition)
     replicas_tier_loaded(t->parts.replicas, topic_id, partition);
 }
 
-const char *tiers_log_dir(const struct tiers *t)
+static int first_working_dir(struct replicas *rs)
 {
-    struct replicas *rs = t->parts.replicas;
     int at = 0;
     while (at + 1 < replicas_dirs_count(rs) && replicas_dir_failed(rs, at))
         at++;
-    return replicas_dir_path(rs, at);
+    return at;
+}
+
+const char *tiers_log_dir(const struct tiers *t)
+{
+    return replicas_dir_path(t->parts.replicas, first_working_dir(t->parts.replicas));
 }
 
 static struct tier_cache *cache_make(struct tiers *t)
 {
     char dir[FS_PATH_MAX];
-    snprintf(dir, sizeof(dir), "%s/" CACHE_FOLDER, tiers_log_dir(t));
+    int at = first_working_dir(t->parts.replicas);
+    snprintf(dir, sizeof(dir), "%s/" CACHE_FOLDER, replicas_dir_path(t->parts.replicas, at));
     snprintf(t->compacted_path, sizeof(t->compacted_path), "%s/compacted", dir);
     return tier_cache_new(&(struct tier_cache_parts){
         .store = &t->host.store,
-        .fs = &fs_real,
+        .fs = replicas_folder_fs(t->parts.replicas, at),
         .dir = dir,
         .bytes_max = config_number(t->parts.config, CONFIG_TIER_CACHE_BYTES),
         .arg = t,

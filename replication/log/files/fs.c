@@ -5,6 +5,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -142,6 +143,27 @@ static void real_write_back(void *arg, struct fs_file file)
     (void)sync_file_range(file.fd, 0, 0, SYNC_FILE_RANGE_WRITE);
 }
 
+#define OWN_NAME_SIZE 32
+
+/* Opening this name is no dup(): the new descriptor shares no state with the first. */
+static const char *own_name(struct fs_file file, char name[OWN_NAME_SIZE])
+{
+    snprintf(name, OWN_NAME_SIZE, "/proc/self/fd/%d", file.fd);
+    return name;
+}
+
+/* A wait takes a write's error from its descriptor, whose next sync would then succeed. So it waits
+ * on another one, or not at all. */
+static void real_write_out(void *arg, struct fs_file file, int64_t position, int64_t size)
+{
+    char name[OWN_NAME_SIZE];
+    int fd = open_fd(arg, own_name(file, name), O_RDONLY);
+    unsigned waits = fd >= 0 ? SYNC_FILE_RANGE_WAIT_AFTER : 0;
+    (void)sync_file_range(fd >= 0 ? fd : file.fd, position, size, SYNC_FILE_RANGE_WRITE | waits);
+    if (fd >= 0)
+        close(fd);
+}
+
 static int real_direct(void *arg, struct fs_file file, bool on)
 {
     (void)arg;
@@ -271,6 +293,29 @@ static int64_t real_unlinked_bytes(void *arg, struct fs_file file)
     return fstat(file.fd, &st) == 0 && st.st_nlink == 0 ? (int64_t)st.st_blocks * S_BLKSIZE : 0;
 }
 
+/* The kernel grants a write lease only if nobody else has opened the file. It does not count copies
+ * of the descriptor that asks, so a new one does. */
+static int real_take_unlinked(void *arg, struct fs_file *file, char path[FS_PATH_MAX])
+{
+    char name[OWN_NAME_SIZE];
+    if (real_unlinked_bytes(arg, *file) == 0)
+        return -EBUSY;
+    int fd = open_fd(arg, own_name(*file, name), O_RDWR);
+    if (fd < 0)
+        return fd;
+    close(file->fd);
+    file->fd = fd;
+    /* The usual signal for a broken lease would end the process. This one is ignored. */
+    if (fcntl(fd, F_SETSIG, SIGURG) != 0 || fcntl(fd, F_SETLEASE, F_WRLCK) != 0 ||
+        fcntl(fd, F_SETLEASE, F_UNLCK) != 0)
+        return -errno;
+    ssize_t size = readlink(own_name(*file, name), path, FS_PATH_MAX - 1);
+    if (size < 0)
+        return -errno;
+    path[size] = '\0';
+    return 0;
+}
+
 const struct fs fs_real = {
     .open = real_open,
     .close = real_close,
@@ -278,6 +323,7 @@ const struct fs fs_real = {
     .write = real_write,
     .uncache = real_uncache,
     .write_back = real_write_back,
+    .write_out = real_write_out,
     .direct = real_direct,
     .reserve = real_reserve,
     .truncate = real_truncate,
@@ -291,6 +337,7 @@ const struct fs fs_real = {
     .free_bytes = real_free_bytes,
     .written_ms = real_written_ms,
     .unlinked_bytes = real_unlinked_bytes,
+    .take_unlinked = real_take_unlinked,
 };
 
 int fs_read_text(const struct fs *fs, const char *path, char **text, size_t size_max)
@@ -397,6 +444,12 @@ int fs_write_at(const struct fs *fs, struct fs_file file, const void *data, size
 {
     struct iovec part = {.iov_base = (void *)data, .iov_len = size};
     return fs->write(fs->arg, file, &part, 1, position);
+}
+
+void fs_write_out(const struct fs *fs, struct fs_file file, int64_t position, int64_t size)
+{
+    if (fs->write_out != NULL && size > 0)
+        fs->write_out(fs->arg, file, position, size);
 }
 
 int fs_find_file(const struct fs *fs, const char *path)

@@ -49,6 +49,8 @@ struct fs {
     /* Asks the disk to write what the page cache has. It makes nothing durable, and only a sync
      * tells an error. */
     void (*write_back)(void *arg, struct fs_file file);
+    /* The same for a range, as background work, and it waits for the disk. May be NULL. */
+    void (*write_out)(void *arg, struct fs_file file, int64_t position, int64_t size);
     /* While this is on, writes pass the page cache by, and still need a sync. Their memory,
      * position and size are multiples of FS_PAGE. After -EINVAL, from this or from a write, go
      * without. */
@@ -77,6 +79,9 @@ struct fs {
      * else 0. The second runs a job on a thread that may wait for this disk. */
     int64_t (*unlinked_bytes)(void *arg, struct fs_file file);
     void (*later)(void *arg, void (*run)(void *job), void *job);
+    /* May be NULL. Returns 0 only if the file has no name, and no other descriptor in any process.
+     * It may then be truncated, and `path` has its last name. In any case, *file may change. */
+    int (*take_unlinked)(void *arg, struct fs_file *file, char path[FS_PATH_MAX]);
 };
 
 /* The operating system's files. `arg` is NULL or a file cache. When no file descriptor is left, the
@@ -114,3 +119,5 @@ void fs_folder_of(const char *path, char folder[FS_PATH_MAX]);
 /* Writes one piece with fs->write(). */
 int fs_write_at(const struct fs *fs, struct fs_file file, const void *data, size_t size,
                 int64_t position) MUST_CHECK;
+/* Calls fs->write_out(), if there is one. */
+void fs_write_out(const struct fs *fs, struct fs_file file, int64_t position, int64_t size);

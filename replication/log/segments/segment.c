@@ -389,6 +389,7 @@ int segment_cut(struct segment *seg, int64_t size)
     seg->size = size;
     seg->snapshot_crc = 0;
     seg->flushed_size = MIN(seg->flushed_size, size);
+    seg->written_size = MIN(seg->written_size, size);
     seg->unread_size = MIN(seg->unread_size, size);
     err = segment_load_tail(seg); /* finds the end offset, which the time index needs */
     if (err == 0)

@@ -30,6 +30,7 @@ struct segment {
     struct cached_file log;       /* the log file; acquire it before use */
     int64_t size;                 /* in bytes; there are only whole batches */
     int64_t flushed_size;         /* at least this much is durable, here or in the journal */
+    int64_t written_size;         /* this much was given to fs->write_out() */
     int64_t end_offset;           /* exclusive; base_offset when empty */
     int64_t max_timestamp;        /* -1: none */
     int64_t max_timestamp_offset; /* last offset of the batch with it */
@@ -44,6 +45,7 @@ struct segment {
     bool suspect;        /* something in its files was wrong; the scrubber reads it at once */
     bool unchecked;      /* recovery used headers whose checksum is unknown or wrong */
     bool journaled;      /* some of its batches may be durable only in the journal */
+    atomic_uint owed;    /* files that wait for the drain (owed.h); any thread */
     bool holds;          /* small appends may wait in memory (held.h) */
     int64_t drain;       /* the journal's drain that will sync it; only for the journal's thread */
     int64_t piled_bytes; /* journaled since it was last written behind; only for that thread */

@@ -103,7 +103,14 @@ static void read_span(const struct cold_read *c, void (*act)(int fd, int64_t fro
 static void read_load(struct cold_read *c)
 {
     const struct file_range *range = &c->read.range;
+    struct disk *disk = &replica_log_dir(ENTRY(c->r))->disk;
+    struct pieces_turn turn;
+    bool catches_up = c->polled && range->size > AHEAD_BYTES_MAX;
+    if (catches_up)
+        pieces_turn_begin(disk, &turn);
     read_span(c, page_cache_load);
+    if (catches_up)
+        pieces_turn_end(disk, &turn, 0);
     if (!range_is_cached(range) ||
         (c->miss.happened && !page_cache_has(c->miss.fd, c->miss.position, c->miss.size)))
         atomic_store(&ENTRY(c->r)->reads_wait_until_ms, clock_monotonic_ms() + WAITING_MS);
