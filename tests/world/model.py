@@ -27,7 +27,7 @@ class Disk(ctypes.Structure):
     _fields_ = _numbers("""
         sync_ns sync_jitter_ns operation_ns bytes_per_s operations_until_ns bytes_until_ns hangs
         failing_syncs cold_one_in capacity_bytes used_bytes notes_changes changes_bytes syncs
-        bytes""")
+        bytes frees_bytes_per_s dirty_bytes_max dirty_bytes write_backs read_bytes freed_bytes""")
 
 
 class Host(ctypes.Structure):
@@ -75,6 +75,11 @@ def changes_of(disk: Disk) -> bytes:
 def recount(folder: Path) -> None:
     """Tells the disk that the driver has changed its files, and that all of them are synced."""
     LIBRARY.world_recount(bytes(folder))
+
+
+def evict(path: Path) -> None:
+    """The file leaves the page cache, so that its next reads wait for the disk."""
+    LIBRARY.world_evict(bytes(path))
 
 
 def await_sync(host: int, timeout_s: float) -> None:

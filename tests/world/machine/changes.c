@@ -47,13 +47,13 @@ void changes_note(struct disk *disk, struct change change, const char *path, con
 
 static ssize_t read_old(int fd, uint8_t *out, int64_t size, int64_t position)
 {
-    ssize_t got = pread(fd, out, (size_t)size, position);
+    ssize_t got = REAL(pread64)(fd, out, (size_t)size, position);
     if (got >= 0)
         return got;
     char path[64]; /* it is open for writing only, or for O_DIRECT */
     snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
     int reader = REAL(open64)(path, O_RDONLY);
-    got = pread(reader, out, (size_t)size, position);
+    got = REAL(pread64)(reader, out, (size_t)size, position);
     if (got < 0 || REAL(close)(reader) != 0)
         give_up("a file cannot be read before its change");
     return got;

@@ -11,6 +11,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "tests/world/machine/disk.h"
+
 #define DESCRIPTORS_MAX 65536
 
 static struct descriptor descriptors[DESCRIPTORS_MAX];
@@ -95,6 +97,10 @@ static void forget(int fd)
     waits_forget(fd);
     if (d->socket.connection != NULL && tcp_end(d->socket)->copies-- == 0)
         tcp_close(d->socket);
+    if (d->file != NULL) {
+        d->file->opens--;
+        disk_release(d->file);
+    }
     *d = (struct descriptor){0};
 }
 

@@ -11,6 +11,7 @@
 #include "tests/world/machine/turns.h"
 
 #define OPERATION_BYTES (256 << 10)
+#define BLOCK_BYTES     (256 << 10)      /* the kernel reads so much ahead */
 #define BURST_NS        (SECOND_NS / 10) /* so much of an unused budget is kept */
 #define SYNC_OF(host)   ((void *)(uintptr_t)(16 + (host)))
 #define HANG_LOOK_NS    (20 * MS_NS)
@@ -71,28 +72,10 @@ int disk_grow(struct file *file, int64_t size)
     return 0;
 }
 
-void disk_shrink(struct file *file, int64_t size)
+/* Returns when an operation that begins now will end. */
+static int64_t transfer(struct disk *d, int64_t bytes)
 {
-    int64_t less = MAX(0, file->allocated_bytes - roundup(size, PAGE_BYTES));
-    disk_of(file)->used_bytes -= less;
-    file->allocated_bytes -= less;
-}
-
-void disk_dirty(struct file *file, int64_t position, int64_t size)
-{
-    int64_t first = position / PAGE_BYTES, last = (position + size - 1) / PAGE_BYTES;
-    bool is_first_dirty = file->dirty_pages > 0 && file->last_dirty_page == first;
-    file->dirty_pages += last - first + !is_first_dirty;
-    file->last_dirty_page = last;
-    file->modified_ns = clock_wall_ns();
-}
-
-int64_t disk_write_back(struct file *file)
-{
-    struct disk *d = disk_of(file);
-    int64_t bytes = file->dirty_pages * PAGE_BYTES, now_ns = shared->model.now_ns;
-    file->dirty_pages = 0;
-    d->bytes += bytes;
+    int64_t now_ns = shared->model.now_ns;
     if (d->sync_ns == 0)
         return now_ns;
     int64_t transfer_ns = (int64_t)((double)bytes * SECOND_NS / (double)d->bytes_per_s);
@@ -108,16 +91,136 @@ int64_t disk_write_back(struct file *file)
     return MAX(now_ns, MAX(d->operations_until_ns, d->bytes_until_ns)) + sync_ns;
 }
 
+static void free_bytes(struct disk *d, int64_t bytes)
+{
+    d->freed_bytes += bytes;
+    if (d->frees_bytes_per_s == 0 || bytes == 0)
+        return;
+    int64_t ns = (int64_t)((double)bytes * SECOND_NS / (double)d->frees_bytes_per_s);
+    d->operations_until_ns = d->bytes_until_ns =
+        MAX(shared->model.now_ns, MAX(d->operations_until_ns, d->bytes_until_ns)) + ns;
+}
+
+/* The kernel may have written them meanwhile. */
+static int64_t dirty_pages(struct file *file)
+{
+    if (file->write_backs != disk_of(file)->write_backs)
+        file->dirty_pages = 0;
+    file->write_backs = disk_of(file)->write_backs;
+    return file->dirty_pages;
+}
+
+static void add_dirty(struct file *file, int64_t pages)
+{
+    file->dirty_pages = dirty_pages(file) + pages;
+    disk_of(file)->dirty_bytes += pages * PAGE_BYTES;
+}
+
+void disk_shrink(struct file *file, int64_t size)
+{
+    int64_t *bytes = file->is_removed ? &file->kept_bytes : &file->allocated_bytes;
+    int64_t less = MAX(0, *bytes - roundup(size, PAGE_BYTES));
+    disk_of(file)->used_bytes -= file->is_removed ? 0 : less;
+    *bytes -= less;
+    free_bytes(disk_of(file), less);
+}
+
+/* Its space counts as free at once, because the descriptors of a killed process are not counted
+ * down. */
+void disk_release(struct file *file)
+{
+    if (!file->is_removed)
+        return;
+    disk_of(file)->used_bytes -= file->allocated_bytes;
+    file->kept_bytes += file->allocated_bytes;
+    file->allocated_bytes = 0;
+    if (file->opens > 0)
+        return;
+    add_dirty(file, -dirty_pages(file));
+    disk_shrink(file, 0);
+}
+
+void disk_dirty(struct file *file, int64_t position, int64_t size)
+{
+    struct disk *d = disk_of(file);
+    int64_t first = position / PAGE_BYTES, last = (position + size - 1) / PAGE_BYTES;
+    bool is_first_dirty = dirty_pages(file) > 0 && file->last_dirty_page == first;
+    add_dirty(file, last - first + !is_first_dirty);
+    file->last_dirty_page = last;
+    file->modified_ns = clock_wall_ns();
+    if (d->dirty_bytes_max == 0 || d->dirty_bytes < d->dirty_bytes_max)
+        return;
+    transfer(d, d->dirty_bytes);
+    d->bytes += d->dirty_bytes;
+    d->dirty_bytes = 0;
+    d->write_backs++;
+}
+
+static int64_t write_pages(struct file *file, int64_t pages)
+{
+    add_dirty(file, -pages);
+    disk_of(file)->bytes += pages * PAGE_BYTES;
+    return transfer(disk_of(file), pages * PAGE_BYTES);
+}
+
+/* The changed pages count as the last ones that were written, which is true of a log. */
+int64_t disk_write_back(struct file *file, int64_t position, int64_t size)
+{
+    int64_t end = file->last_dirty_page + 1, first = end - dirty_pages(file);
+    if (size > 0) {
+        first = MAX(first, position / PAGE_BYTES);
+        end = MIN(end, howmany(position + size, PAGE_BYTES));
+    }
+    return end > first ? write_pages(file, end - first) : 0;
+}
+
+static bool is_cold(const struct file *file, int64_t block)
+{
+    return block < COLD_WORDS * 64 && (file->cold[block / 64] >> block % 64 & 1);
+}
+
+bool disk_is_cached(const struct file *file, int64_t position, int64_t size)
+{
+    for (int64_t at = position / BLOCK_BYTES; at * BLOCK_BYTES < position + size; at++)
+        if (is_cold(file, at))
+            return false;
+    return true;
+}
+
+int64_t disk_load(struct file *file, int64_t position, int64_t size)
+{
+    int64_t bytes = 0;
+    for (int64_t at = position / BLOCK_BYTES; at * BLOCK_BYTES < position + size; at++) {
+        if (!is_cold(file, at))
+            continue;
+        file->cold[at / 64] &= ~(UINT64_C(1) << at % 64);
+        bytes += BLOCK_BYTES;
+    }
+    disk_of(file)->read_bytes += bytes;
+    return bytes > 0 ? transfer(disk_of(file), bytes) : 0;
+}
+
+/* For the driver. The whole blocks of this file leave the page cache, as far as there are bits. */
+void world_evict(const char *path)
+{
+    struct stat64 st;
+    if (REAL(stat64)(path, &st) != 0)
+        give_up("a file that shall leave the page cache is missing");
+    struct file *file = disk_file(disk_at(path), &st);
+    for (int64_t at = 0; at < MIN(st.st_size / BLOCK_BYTES, COLD_WORDS * 64); at++)
+        file->cold[at / 64] |= UINT64_C(1) << at % 64;
+}
+
 /* A sync covers what was written before it began, and counts only when it has ended. */
 int disk_sync(struct file *file, bool is_folder)
 {
     struct disk *disk = disk_of(file);
     int64_t covered = disk->changes_bytes;
-    bool fails = !is_folder && file->dirty_pages > 0 && disk->failing_syncs > 0;
+    bool fails = !is_folder && dirty_pages(file) > 0 && disk->failing_syncs > 0;
     disk->failing_syncs -= fails;
     disk->syncs++;
     turn_wake_all(0, SYNC_OF(file->host));
-    turn_wait(NULL, disk_write_back(file));
+    turn_wait(NULL, write_pages(file, dirty_pages(file)));
     disk_await(disk, HANGS_IN_SYNCS);
     changes_note(disk,
                  (struct change){.kind = fails ? CHANGE_FAILED_SYNC : CHANGE_SYNC,
@@ -137,7 +240,7 @@ static int count_file(const char *path, const struct stat64 *st, int kind, struc
 {
     (void)where;
     struct file *file = disk_file(disk_at(path), st);
-    file->allocated_bytes = file->dirty_pages = 0;
+    file->allocated_bytes = file->dirty_pages = file->opens = file->kept_bytes = 0;
     file->is_removed = false;
     return kind == FTW_F ? disk_grow(file, st->st_size) : 0;
 }
@@ -146,7 +249,7 @@ static int count_file(const char *path, const struct stat64 *st, int kind, struc
 void world_recount(const char *folder)
 {
     struct disk *disk = disk_at(folder);
-    disk->used_bytes = disk->changes_bytes = 0;
+    disk->used_bytes = disk->changes_bytes = disk->dirty_bytes = 0;
     disk->operations_until_ns = disk->bytes_until_ns = 0;
     if (nftw64(folder, count_file, 16, FTW_PHYS) != 0)
         give_up("the files of a disk cannot be counted");

@@ -4,6 +4,9 @@
  * A sync writes the pages that were changed in its file. A cloud disk or an NVMe has two budgets,
  * bytes and operations, and keeps a little of what it left unused. A sync waits for both, and then
  * for its own time. Other disks do one thing at a time.
+ *
+ * A read waits likewise, but only for blocks that the driver has taken out of the page cache.
+ * Freeing does not wait. It keeps the disk from all else afterwards, as `discard` does.
  */
 #pragma once
 
@@ -31,8 +34,16 @@ void disk_shrink(struct file *file, int64_t size);
 
 void disk_dirty(struct file *file, int64_t position, int64_t size);
 
-/* Starts to write the file's changed pages. Returns when they will be on the disk. */
-int64_t disk_write_back(struct file *file);
+/* Starts to write the changed pages of a range; size 0: of the whole file. Returns when they will
+ * be on the disk, or 0 if there are none. */
+int64_t disk_write_back(struct file *file, int64_t position, int64_t size);
+
+bool disk_is_cached(const struct file *file, int64_t position, int64_t size);
+/* Starts to read what the page cache lacks of a range. Returns when it will be there. */
+int64_t disk_load(struct file *file, int64_t position, int64_t size);
+
+/* The file has lost a name or a descriptor. */
+void disk_release(struct file *file);
 
 /* Waits until the file is on the disk. Returns 0 or -EIO. */
 int disk_sync(struct file *file, bool is_folder);

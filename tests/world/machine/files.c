@@ -1,5 +1,7 @@
 /* The C library's calls that change or sync what is in a file. */
 #include <fcntl.h>
+#include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "tests/world/machine/changes.h"
@@ -93,11 +95,46 @@ static bool is_cached(struct file *file)
 ssize_t preadv64v2(int fd, const struct iovec *parts, int count, off64_t position, int flags)
 {
     struct file *file = descriptor_of(fd)->file;
-    if (file != NULL && (flags & RWF_NOWAIT) && !is_cached(file))
+    if (file != NULL && (flags & RWF_NOWAIT) &&
+        (!is_cached(file) || !disk_is_cached(file, position, (int64_t)parts->iov_len)))
         return with_errno(-EAGAIN);
     return REAL(preadv64v2)(fd, parts, count, position, file != NULL ? flags & ~RWF_NOWAIT : flags);
 }
 ALSO_NAMED(preadv2, preadv64v2);
+
+ssize_t pread64(int fd, void *out, size_t size, off64_t position)
+{
+    struct file *file = descriptor_of(fd)->file;
+    int64_t done_ns = file != NULL ? disk_load(file, position, (int64_t)size) : 0;
+    if (done_ns != 0)
+        turn_wait(NULL, done_ns);
+    return REAL(pread64)(fd, out, size, position);
+}
+ALSO_NAMED(pread, pread64);
+
+/* A program that asks for cached pages has just mapped them. */
+static _Thread_local __attribute__((tls_model("initial-exec"))) struct {
+    const struct file *file;
+    char *address;
+    int64_t position;
+} mapped;
+
+void *mmap64(void *address, size_t size, int protection, int flags, int fd, off64_t position)
+{
+    mapped.file = descriptor_of(fd)->file;
+    mapped.position = position;
+    return mapped.address = REAL(mmap64)(address, size, protection, flags, fd, position);
+}
+ALSO_NAMED(mmap, mmap64);
+
+int mincore(void *address, size_t size, unsigned char *pages)
+{
+    int rc = REAL(mincore)(address, size, pages);
+    int64_t position = mapped.position + ((char *)address - mapped.address);
+    if (rc == 0 && mapped.file != NULL && !disk_is_cached(mapped.file, position, (int64_t)size))
+        memset(pages, 0, howmany(size, PAGE_BYTES));
+    return rc;
+}
 
 static int resize(struct file *file, int fd, int64_t old_size, int64_t size)
 {
@@ -180,14 +217,16 @@ int syncfs(int fd)
     return disk_sync(&(struct file){.host = file->host, .disk = file->disk}, true);
 }
 
-/* It starts to write the whole file, and makes nothing safe. */
+/* It makes nothing safe. */
 int sync_file_range(int fd, off64_t position, off64_t size, unsigned flags)
 {
     struct file *file = descriptor_of(fd)->file;
     if (file == NULL)
         return REAL(sync_file_range)(fd, position, size, flags);
-    int64_t done_ns = file->dirty_pages > 0 ? disk_write_back(file) : 0;
-    if (flags & SYNC_FILE_RANGE_WAIT_AFTER)
+    int64_t done_ns = disk_write_back(file, position, size);
+    if (done_ns != 0 && (flags & SYNC_FILE_RANGE_WAIT_AFTER)) {
         turn_wait(NULL, done_ns);
+        disk_await(disk_of(file), HANGS_IN_SYNCS);
+    }
     return 0;
 }

@@ -27,6 +27,10 @@ struct disk {
     int64_t capacity_bytes, used_bytes;
     int64_t notes_changes, changes_bytes; /* see changes.h */
     int64_t syncs, bytes;                 /* counts */
+    int64_t frees_bytes_per_s;            /* 0: freeing takes no time */
+    int64_t dirty_bytes_max; /* with so much unwritten, the kernel writes all of it; 0: never */
+    int64_t dirty_bytes, write_backs;
+    int64_t read_bytes, freed_bytes; /* counts */
 };
 
 struct host {

@@ -55,6 +55,9 @@ int open64(const char *path, int flags, ...)
     mode_t mode = flags & (O_CREAT | __O_TMPFILE) ? va_arg(list, mode_t) : 0;
     va_end(list);
     struct disk *disk = flags & (O_CREAT | O_TRUNC) ? disk_to_change(path) : disk_at(path);
+    int same_as;
+    if (sscanf(path, "/proc/self/fd/%d", &same_as) == 1 && descriptor_of(same_as)->file != NULL)
+        disk = disk_of(descriptor_of(same_as)->file);
     if (disk == NULL)
         return REAL(open64)(path, flags, mode);
     bool is_new = (flags & O_CREAT) && access(path, F_OK) != 0;
@@ -63,6 +66,7 @@ int open64(const char *path, int flags, ...)
     if (fd < 0 || REAL(fstat64)(fd, &st) != 0)
         return -1;
     *descriptor_of(fd) = (struct descriptor){.file = disk_file(disk, &st), .flags = flags};
+    descriptor_of(fd)->file->opens++;
     if (is_new)
         note_created(disk, path);
     if ((flags & O_TMPFILE) == O_TMPFILE) /* linkat() gives it its first name */
@@ -129,7 +133,7 @@ static void lose_name(struct disk *disk, const struct stat64 *st)
     struct file *file = disk_file(disk, st);
     file->is_removed = file->more_names == 0;
     if (file->is_removed)
-        disk_shrink(file, 0);
+        disk_release(file);
     else
         file->more_names--;
 }
@@ -199,7 +203,7 @@ static int describe(int rc, struct disk *disk, struct stat64 *st)
     st->st_mtim = st->st_ctim = st->st_atim = clock_timespec(file->modified_ns);
     if (S_ISREG(st->st_mode)) {
         st->st_nlink = file->is_removed ? 0 : 1 + (nlink_t)file->more_names;
-        st->st_blocks = file->allocated_bytes / 512;
+        st->st_blocks = (file->allocated_bytes + file->kept_bytes) / 512;
     }
     return 0;
 }

@@ -18,6 +18,7 @@
 #define FILES_MAX       (1 << 18)
 #define RING_BYTES      (INT64_C(8) << 20)
 #define CHANGES_BYTES   (INT64_C(512) << 20)
+#define COLD_WORDS      8
 #define NEVER           INT64_MAX
 #define NOBODY          (-1)
 
@@ -91,6 +92,9 @@ struct file {
     int host, disk, more_names;
     bool is_removed;
     int64_t allocated_bytes, modified_ns, cached_at_ns, dirty_pages, last_dirty_page;
+    int64_t write_backs;       /* of its disk, when dirty_pages was last right */
+    int64_t opens, kept_bytes; /* a file without a name keeps these until its last close */
+    uint64_t cold[COLD_WORDS]; /* a bit for each block that is not in the page cache */
 };
 
 struct shared {
