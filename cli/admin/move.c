@@ -105,7 +105,7 @@ int run_move_list(struct cluster *c, const struct args *a)
 
 /* --- waiting --- */
 
-static int await_all_brokers(struct cluster *c)
+int move_await_brokers(struct cluster *c)
 {
     struct list_partition_reassignments_request no_topic = {.timeout_ms = TIMEOUT_MS};
     struct list_partition_reassignments_response out;
@@ -135,7 +135,7 @@ static int await(struct cluster *c, const struct args *a, const struct chosen *c
     }
     progress_clear();
     if (status == STATUS_DONE)
-        status = await_all_brokers(c);
+        status = move_await_brokers(c);
     if (status == STATUS_DONE && !c->json)
         puts(moves.others == 0 ? "no partitions are moving" : "only other partitions are moving");
     bool keeps = moves.others > 0 || arg(a, "keep-throttle") != NULL;

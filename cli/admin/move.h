@@ -14,6 +14,9 @@ struct move_plan {
     } * targets;                /* one for each chosen partition */
 };
 
+/* move.c: returns once the metadata of all brokers shows what the first one knows. */
+int move_await_brokers(struct cluster *c) MUST_CHECK;
+
 /* move_plan.c: makes the plan from the words and --to, or from the file of --plan. */
 int plan_read(struct cluster *c, const struct args *a, struct move_plan *out) MUST_CHECK;
 

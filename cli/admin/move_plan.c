@@ -12,7 +12,8 @@ static void targets_new(struct cluster *c, struct move_plan *plan)
 /* --- by --to --- */
 
 /* A partition that moves has its old and its new replicas, so their number is not its factor. The
- * moves are read first, because one may end between the two requests. */
+ * moves are read first, because one may end between the two requests. Metadata shows such an end
+ * only once the broker has taken over its roles. */
 static int resting_read(struct cluster *c, const struct args *a, struct chosen *chosen)
 {
     struct list_partition_reassignments_request in = {.timeout_ms = 20000, .topics_count = -1};
@@ -20,6 +21,8 @@ static int resting_read(struct cluster *c, const struct args *a, struct chosen *
     int status = cluster_ask(c, NULL, API_LIST_PARTITION_REASSIGNMENTS, INT16_MAX, &in, &out);
     if (status == STATUS_DONE && out.error_code != ERR_NONE)
         return say_refused(out.error_code, out.error_message, "cannot list the moves");
+    if (status == STATUS_DONE)
+        status = move_await_brokers(c);
     if (status == STATUS_DONE)
         status = chosen_read(c, a->words.items, a->words.count, chosen);
     FOR_EACH (topic, out.topics, status == STATUS_DONE ? out.topics_count : 0)

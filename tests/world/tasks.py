@@ -99,8 +99,11 @@ class Operator:
                                        if name == topic])
 
     def _move(self, topic: str, index: int, to: tuple[int, ...]) -> None:
+        # The last release may still show the replicas of a move that has just ended.
+        is_mixed = any(node.program != self.cluster.programs.today
+                       for node in self.cluster.nodes.values())
         self.command("move", "start", f"{topic}:{index}", "--to", ",".join(map(str, to)), "--yes",
-                     "--wait")
+                     "--wait", *(("--replicas", len(to)) if is_mixed else ()))
 
     def move(self, node: Node) -> None:
         for _ in range(3):

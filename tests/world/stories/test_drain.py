@@ -1,13 +1,15 @@
 """Removing a broker permanently: it is drained, then unregistered. Also when that is refused."""
 import shutil
 import subprocess
+import threading
 import time
 
 from commands import BINARY, await_voters, command, run_at
 from load import Load
 from messages import ask
 from millrace_cluster import until
-from model import MODEL, MS
+from model import HANGS_IN_CHANGES, HANGS_NEVER, MODEL, MS
+from raw import api
 
 PARTITIONS = 6
 
@@ -150,3 +152,32 @@ def test_a_node_that_dies_before_it_gets_its_vote_does_not_hold_up_the_next_one(
     with subprocess.Popen([BINARY, "cluster", "drain", properties, str(leaving)]):
         await_voters(cluster, {*staying, 5}, 5)
     assert "change=voter node=4" in cluster.log(staying[1]), "its promotion had not begun"
+
+
+def test_a_move_that_has_just_ended_adds_no_replica_to_the_next(make_cluster):
+    cluster = make_cluster(0)
+    cluster.disks = 2
+    cluster.up(3)
+    near = cluster.controller()
+    other, late = sorted(set(cluster.ids()) - {near})
+    topic = cluster.create_on("moved", [near], min_insync_replicas="1")
+    cluster.write(topic, [b"a record"])
+    for disk in MODEL.hosts[other].disks:
+        disk.sync_ns = 100 * MS
+    assert run_at(cluster.address(near), "move", "start", topic, "--to", other,
+                  "--yes").returncode == 0
+    # It goes on with the metadata log, but takes over no roles while it waits for its second disk.
+    frozen = MODEL.hosts[late].disks[1]
+    frozen.hangs = HANGS_IN_CHANGES
+    with cluster.connect(near) as conn:
+        creation = threading.Thread(target=api.create_topics, args=(
+            conn, [api.topic_spec("blocking", -1, -1, [(0, [late]), (1, [late])])]))
+        creation.start()
+        until(lambda: list(cluster.seen_by(near, topic)[0].replicas) == [other], what="the move")
+        assert len(cluster.seen_by(late, topic)[0].replicas) == 2
+        threading.Timer(0.2, setattr, (frozen, "hangs", HANGS_NEVER)).start()
+        moved = run_at(cluster.address(late), "move", "start", topic, "--to", f"{near},{other}",
+                       "--yes", "--wait")
+        creation.join()
+    assert moved.returncode == 0, moved.stderr
+    assert list(cluster.seen_by(near, topic)[0].replicas) == [near]
