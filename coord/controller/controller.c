@@ -141,7 +141,7 @@ int64_t controller_lease_ms(int64_t session_timeout_ms, int64_t election_timeout
 void controller_activate(struct controller *c, const struct image *img, int64_t now_ms)
 {
     vec_clear(&c->sessions);
-    demotions_deinit(&c->demotions);
+    demotions_begin(&c->demotions, now_ms);
     FOR_EACH (b, img->brokers, img->brokers_count)
         session_get(c, img, (*b)->node_id, now_ms)->heard_ms -= c->options.election_timeout_ms;
     c->ticked_ms = now_ms;

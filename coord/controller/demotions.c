@@ -50,7 +50,13 @@ void demotions_deinit(struct demotions *d)
     FOR_EACH (w, d->brokers.items, d->brokers.count)
         watched_free(*w);
     vec_deinit(&d->brokers);
+}
+
+void demotions_begin(struct demotions *d, int64_t now_ms)
+{
+    demotions_deinit(d);
     d->suspect = false;
+    d->began_ms = now_ms;
 }
 
 /* --- Reports --- */
@@ -64,7 +70,8 @@ static struct watched *watched_get(struct demotions *d, const struct image_broke
     struct watched *w = mem_zalloc(sizeof(*w));
     w->seen.node_id = b->node_id;
     w->epoch = b->epoch;
-    w->heard_ms = w->inactive_ms = w->judged_ms = w->sick_ms = now_ms;
+    w->heard_ms = w->inactive_ms = d->began_ms;
+    w->judged_ms = w->sick_ms = now_ms;
     arena_init(&w->arena, 0);
     vec_push(&d->brokers, w);
     return w;

@@ -45,10 +45,13 @@ struct demotions {
     int64_t session_timeout_ms;
     bool judges_slowness;
     bool suspect;
+    int64_t began_ms;
     VEC(struct watched *) brokers;
 };
 
-/* Forgets all brokers. It can be used again. */
+/* For a new controller. It forgets all brokers, and has heard them now, as their sessions have. So
+ * a broker that takes some time to find it was not away meanwhile. */
+void demotions_begin(struct demotions *d, int64_t now_ms);
 void demotions_deinit(struct demotions *d);
 struct health_advice demotions_hear(struct demotions *d, const struct image *img, int32_t node_id,
                                     const struct health_report *report, int64_t now_ms);

@@ -105,7 +105,7 @@ KIT_TEST(a_broker_waits_longer_each_time_also_with_a_new_controller)
         assert_true(slice_equals_text(broker(w, 2)->demotion.cause,
                                       "the disk of the log folder /a is full"));
         w->of[2].full = false;
-        demotions_deinit(&w->d);
+        demotions_begin(&w->d, w->now_ms);
         assert_string_equal(after(w, DEMOTION_WAIT_MS), ",stuck,");
         /* As a slow one, it joins each ISR that has no other follower. */
         if (wait_ms > DEMOTION_WAIT_MS)
@@ -117,6 +117,16 @@ KIT_TEST(a_broker_waits_longer_each_time_also_with_a_new_controller)
     w->of[2].full = true;
     pass(w, STEP_MS);
     assert_int_equal(broker(w, 2)->demotion.count, 1);
+}
+
+KIT_TEST(the_time_in_which_a_broker_looks_for_a_new_controller_counts)
+{
+    struct world *w = *state;
+    w->of[1].cut_ms[2] = w->now_ms;
+    demotions_begin(&w->d, w->now_ms);
+    w->now_ms += 1000;
+    assert_string_equal(after(w, 1000 - STEP_MS), ",,");
+    assert_string_equal(after(w, STEP_MS), ",unreached,");
 }
 
 KIT_TEST(a_recovered_broker_that_fails_again_is_demoted_as_before)
