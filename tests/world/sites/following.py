@@ -198,12 +198,14 @@ class Following:
         while True:
             began_at = time.monotonic()
             outcome = site.run(*words, "--dry-run")
-            is_anew = f"Topic {TRIMMED} is copied anew" in outcome.text or (
-                rules.is_folded("copied anew", outcome.text) and TRIMMED not in outcome.text)
+            asked, told = commands.asked_for(outcome.text), outcome.text
+            if asked and asked < set(expected):  # a refusal does not tell what is copied anew
+                told = site.run(*words, "--dry-run", "--accept", ",".join(sorted(asked))).text
+            is_anew = f"Topic {TRIMMED} is copied anew" in told or (
+                rules.is_folded("copied anew", told) and TRIMMED not in told)
             if is_anew and TRIMMED in self.plan.tiered:  # then it can be undeleted
                 expected.pop(f"lost:{TRIMMED}", None)
-            if (commands.asked_for(outcome.text) == set(expected)
-                    and outcome.status == bool(expected)
+            if (asked == set(expected) and outcome.status == bool(expected)
                     and all(text in outcome.text for text in expected.values())):
                 break
             if outcome.status == 0 or not commands.may_fail(self.pair, began_at):
