@@ -24,6 +24,7 @@
 
 #define ANSWER_BYTES_MAX (256u << 20)
 #define ARENA_GROWTH_MAX 64u
+#define PROBE_S          3 /* so soon after its restart, a foreign machine refuses a connection */
 #define CONNECT_MS_MAX   1000 /* the limit for one address while there are others to try */
 /* No event tells that the peer has acknowledged bytes. So a large request is watched. */
 #define LARGE_BYTES    16384
@@ -398,6 +399,14 @@ static int connect_next(struct client *c)
      * again. */
     struct linger drop = {.l_onoff = 1, .l_linger = 0};
     setsockopt(fd, SOL_SOCKET, SO_LINGER, &drop, sizeof(drop));
+    /* No metadata tells that a foreign machine has lost its power, and an answer from there may
+     * take a minute. */
+    if (c->foreign) {
+        int probe_s = PROBE_S;
+        setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &probe_s, sizeof(probe_s));
+        setsockopt(fd, IPPROTO_TCP, TCP_KEEPINTVL, &probe_s, sizeof(probe_s));
+        setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
+    }
     c->fd = fd;
     c->connecting = true;
     connect_bound(c);
