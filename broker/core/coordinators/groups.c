@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "broker/core/coordinators/group_kind.h"
+#include "broker/core/coordinators/groups_expel.h"
 #include "broker/core/coordinators/takeover.h"
 #include "broker/observe/events/from_groups.h"
 #include "coord/groups/group_bytes.h"
@@ -387,6 +388,28 @@ static void tick(struct groups *gs, struct group_slot *slot, struct slice id,
     group_outcome_apply(gs, slot, id, g, o);
     g->due_ms = group_is_idle(g) ? now_ms + IDLE_MS : group_deadline(g);
     measure(g);
+}
+
+void groups_expel(struct groups *gs, struct slice id)
+{
+    struct group_slot *slot = groups_slot(gs, id);
+    struct hosted_group *g = NULL;
+    int64_t now_ms = clock_monotonic_ms();
+    mutex_lock(&slot->lock);
+    if (group_slot_check(gs, slot) == ERR_NONE &&
+        group_slot_find(gs, slot, id, false, &g) == ERR_NONE && g != NULL) {
+        if (g->kind != NULL)
+            g->kind->revive(g->state, now_ms - INT32_MAX); /* no session is longer */
+        else if (g->consumer != NULL)
+            LIST_FOR_EACH (m, &g->consumer->members, struct consumer_member, link)
+                m->session_deadline_ms = now_ms;
+        else
+            LIST_FOR_EACH (m, &g->classic.members, struct group_member, link)
+                m->deadline_ms = now_ms;
+        tick(gs, slot, id, g, now_ms);
+        group_slot_due(gs, slot, g);
+    }
+    mutex_unlock(&slot->lock);
 }
 
 static void slot_tick(struct groups *gs, struct group_slot *slot, int64_t now_ms) HOLDS(slot->lock)

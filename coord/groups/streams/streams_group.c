@@ -380,7 +380,7 @@ void streams_group_revive(struct streams_group *g, int64_t now_ms)
 {
     MAP_FOR_EACH (entry, &g->members) {
         struct streams_member *m = entry->value;
-        m->session_deadline_ms = MAX(m->session_deadline_ms, now_ms + g->config.session_ms);
+        m->session_deadline_ms = now_ms + g->config.session_ms;
         m->revoke_deadline_ms = MAX(m->revoke_deadline_ms, now_ms + m->rebalance_timeout_ms);
     }
 }

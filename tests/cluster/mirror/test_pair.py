@@ -5,6 +5,7 @@ import pytest
 
 import backups
 import moves
+from messages import ask
 from millrace_cluster import until
 from queue_member import REJECT, Queue
 from raw import api, groups, records
@@ -251,6 +252,40 @@ def test_tiers_pass_a_failover_and_the_failback(sites):
     until(lambda: east.settings("even")["local.retention.ms"] == "3600000")
     east.run("topic", "undelete", "ahead", "--as", "former")
     east.await_values("former", [*range(5), "only-in-east"])
+
+
+def test_members_from_before_a_failback_do_not_keep_their_groups_from_following(sites):
+    """Each kind of group has a member in east that says nothing more."""
+    def errors_of_joins(site, member):
+        beat = {"member_id": member, "member_epoch": 0, "subscribed_topic_names": ["orders"]}
+        with site.cluster.connect(1) as conn:
+            joined = groups.join_fully(conn, "classic", session_ms=600_000, rebalance_ms=100)
+            if not joined.error:
+                groups.sync_group(conn, "classic", joined.generation, joined.member)
+            return [joined.error,
+                    ask(conn, "ConsumerGroupHeartbeat", 1, group_id="consumer", **beat,
+                        rebalance_timeout_ms=600_000, topic_partitions=[])["error_code"],
+                    ask(conn, "ShareGroupHeartbeat", 1, group_id="workers", **beat)["error_code"]]
+
+    def places(site):
+        return [*(site.committed(group, "orders").offset for group in ("classic", "consumer")),
+                *site.queue_starts("workers")]
+
+    east, west = sites
+    for group in "classic", "consumer":
+        east.commit(group, "orders", 8)
+    Queue(east.cluster, "workers", topic="orders", start=8)
+    west.mirror("create")
+    until(lambda: west.queue_starts("workers") and places(west) == [8, 8, 8], 60)
+    west.mirror("failover", "--yes")
+    for group in "classic", "consumer":
+        west.commit(group, "orders", 3)
+    Queue(west.cluster, "workers", topic="orders", start=3)
+    for site in sites:
+        assert errors_of_joins(site, "first") == [0, 0, 0]
+    east.mirror("failback", "--yes")
+    assert errors_of_joins(east, "second") == [LOADING] * 3
+    until(lambda: places(east) == [3, 3, 3], 30)
 
 
 def test_a_failover_of_one_topic_lets_its_groups_in_while_the_source_is_silent(sites):

@@ -5,11 +5,16 @@
  * A copied offset is marked, and follows the source. takes() decides on others. It is never above
  * the high watermark here, because a consumer would start anew. Its leader epoch is below ours,
  * because a consumer would wait for ever.
+ *
+ * At a failback a group may still have members here. Most of them died with this site, but their
+ * sessions began anew when it started. While they count, nothing is copied, and newcomers go on at
+ * offsets of the history that was cut. So they are expelled, and the living come through the gate.
  */
 #include "broker/features/mirror/metadata/offsets.h"
 
-#include "broker/core/coordinators/groups.h"
+#include "broker/core/coordinators/groups_expel.h"
 #include "broker/features/mirror/metadata/copy.h"
+#include "broker/features/mirror/metadata/ledger.h"
 #include "broker/features/mirror/metadata/queue_starts.h"
 #include "broker/features/mirror/task/bounds.h"
 #include "broker/features/mirror/task/pair.h"
@@ -17,6 +22,7 @@
 #include "coord/image/image_shares.h"
 #include "coord/image/level.h"
 #include "coord/metadata/metadata.h"
+#include "proto/base/logging.h"
 #include "proto/base/order.h"
 
 #define COPIED         (-2) /* this expire_time_ms marks an offset that a mirror has copied */
@@ -93,6 +99,8 @@ static int offsets_kinds(const struct services *parts, const struct image *img, 
 bool offsets_may_be_there(const struct services *parts, const struct image *img,
                           struct slice mirror, struct slice group, bool only_copied)
 {
+    if (!slice_is_null(ledger_find(img, mirror, LEDGER_MEMBERS, group)))
+        return true;
     if (groups_stored_members(parts->groups, group) > 0)
         return false;
     if (queue_follows(parts, img, mirror, group))
@@ -361,6 +369,100 @@ static int64_t offset_of(const struct row *row, const struct mirror_progress_par
                                current ? p->high_watermark : -1);
 }
 
+/* --- Changes of sides --- */
+
+struct handing {
+    struct map topics, groups;
+};
+
+static void reader_note(void *arg, struct slice group, const struct committed_offset *o)
+{
+    struct handing *h = arg;
+    if (map_find(&h->topics, o->topic) != NULL)
+        map_put(&h->groups, group, h);
+}
+
+static bool group_hand_over(struct mirror_task *task, const struct map *topics, struct slice id)
+{
+    struct committed_offset *rows;
+    int count, slot = image_slot_of(id);
+    if (quorum_read_offsets(task->parts->quorum, id, &task->arena, &rows, &count) < 0)
+        return false;
+    struct commit_offsets c = {slot, task->img->slots[slot].epoch, id,
+                               TASK_ARRAY(task, struct command_offset, count), 0};
+    FOR_EACH (o, rows, count) /* their leader epochs may be cut */
+        if (o->expire_time_ms != COPIED && map_find(topics, o->topic) != NULL)
+            c.offsets[c.offsets_count++] = (struct command_offset){
+                o->topic, o->partition, o->offset, -1, o->metadata, o->commit_time_ms, COPIED};
+    if (c.offsets_count > 0)
+        task_submit(task, COMMAND(commit_offsets, &c), "hand over the offsets of group", id);
+    return true;
+}
+
+bool offsets_hand_over(struct mirror_task *task, const struct image_topic **topics, int32_t count,
+                       bool expels)
+{
+    struct handing h = {0};
+    FOR_EACH (topic, topics, task_copies(task, "groups") ? count : 0)
+        map_put(&h.topics, (*topic)->name, &h);
+    bool read = quorum_each_offset(task->parts->quorum, reader_note, &h) == 0;
+    MAP_FOR_EACH (entry, &h.groups) {
+        if (!read || (task->groups != NULL && !regex_matches(task->groups, entry->key)))
+            continue;
+        if (expels && groups_stored_members(task->parts->groups, entry->key) > 0)
+            ledger_put(task, LEDGER_MEMBERS, entry->key, SLICE("true"));
+        read = group_hand_over(task, &h.topics, entry->key);
+    }
+    map_deinit(&h.topics);
+    map_deinit(&h.groups);
+    return task_wait(task) &&
+           (read || task_problem(task, "The offsets of the groups cannot be read."));
+}
+
+/* Returns true if the group has members from before a failback, or had them until now. What they
+ * have committed last is handed over, too. */
+static bool former_members_end(struct mirror_task *task, struct slice id)
+{
+    if (slice_is_null(ledger_get(task, LEDGER_MEMBERS, id)))
+        return false;
+    int members = groups_stored_members(task->parts->groups, id);
+    if (members > 0) {
+        LOG_INFO("ending the sessions from before a failback", "group=" SLICE_FMT " members=%d",
+                 SLICE_ARG(id), members);
+        groups_expel(task->parts->groups, id);
+        return true;
+    }
+    int32_t count;
+    struct map following = {0};
+    const struct image_topic **topics = task_topics(task, PAIR_FOLLOWS, &count);
+    FOR_EACH (topic, topics, count)
+        map_put(&following, (*topic)->name, task);
+    queue_hand_over(task, id);
+    if (group_hand_over(task, &following, id) && task_wait(task))
+        ledger_put(task, LEDGER_MEMBERS, id, SLICE_NULL);
+    map_deinit(&following);
+    return true;
+}
+
+/* Nothing of such a group is copied in this round. */
+static void formers_leave_out(struct round *r, struct gate_group *waiting, size_t count)
+{
+    FOR_EACH (g, r->groups.items, r->groups.count) {
+        if (!former_members_end(r->task, g->id))
+            continue;
+        g->offsets = NULL;
+        r->whole = false;
+    }
+    int rows_count;
+    const struct image_share *rows = image_shares(r->task->img, &rows_count);
+    FOR_EACH (row, rows, rows_count)
+        if ((row == rows || !slice_equal(row->group, row[-1].group)) && is_chosen(r, row->group))
+            (void)former_members_end(r->task, row->group);
+    FOR_EACH (it, waiting, count)
+        if (former_members_end(r->task, it->id))
+            it->held = "its former members are leaving";
+}
+
 /* --- Writing --- */
 
 static void group_write(struct round *r, struct found *g, const struct progress *progress)
@@ -443,6 +545,7 @@ bool offsets_copy(struct mirror_task *task, struct gate_group *waiting, size_t c
     struct progress progress;
     source_read(&r, waiting, count);
     (void)task_refresh(task); /* a failover does not wait for this round */
+    formers_leave_out(&r, waiting, count);
     watermarks_read(&r, &progress);
     FOR_EACH (g, r.groups.items, r.groups.count)
         group_write(&r, g, &progress);
@@ -458,49 +561,6 @@ bool offsets_copy(struct mirror_task *task, struct gate_group *waiting, size_t c
     vec_deinit(&r.groups);
     vec_deinit(&r.queues);
     return r.whole && written;
-}
-
-struct handing {
-    struct map topics, groups;
-};
-
-static void reader_note(void *arg, struct slice group, const struct committed_offset *o)
-{
-    struct handing *h = arg;
-    if (map_find(&h->topics, o->topic) != NULL)
-        map_put(&h->groups, group, h);
-}
-
-static bool group_hand_over(struct mirror_task *task, const struct map *topics, struct slice id)
-{
-    struct committed_offset *rows;
-    int count, slot = image_slot_of(id);
-    if (quorum_read_offsets(task->parts->quorum, id, &task->arena, &rows, &count) < 0)
-        return false;
-    struct commit_offsets c = {slot, task->img->slots[slot].epoch, id,
-                               TASK_ARRAY(task, struct command_offset, count), 0};
-    FOR_EACH (o, rows, count) /* their leader epochs may be cut */
-        if (o->expire_time_ms != COPIED && map_find(topics, o->topic) != NULL)
-            c.offsets[c.offsets_count++] = (struct command_offset){
-                o->topic, o->partition, o->offset, -1, o->metadata, o->commit_time_ms, COPIED};
-    if (c.offsets_count > 0)
-        task_submit(task, COMMAND(commit_offsets, &c), "hand over the offsets of group", id);
-    return true;
-}
-
-bool offsets_hand_over(struct mirror_task *task, const struct image_topic **topics, int32_t count)
-{
-    struct handing h = {0};
-    FOR_EACH (topic, topics, task_copies(task, "groups") ? count : 0)
-        map_put(&h.topics, (*topic)->name, &h);
-    bool read = quorum_each_offset(task->parts->quorum, reader_note, &h) == 0;
-    MAP_FOR_EACH (entry, &h.groups)
-        if (read && (task->groups == NULL || regex_matches(task->groups, entry->key)))
-            read = group_hand_over(task, &h.topics, entry->key);
-    map_deinit(&h.topics);
-    map_deinit(&h.groups);
-    return task_wait(task) &&
-           (read || task_problem(task, "The offsets of the groups cannot be read."));
 }
 
 bool offsets_count(struct mirror_task *task, struct groups_seen *seen)

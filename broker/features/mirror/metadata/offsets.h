@@ -23,5 +23,7 @@ bool offsets_have_returned(struct mirror_task *task);
  * copied offsets of following topics does. Any thread. */
 bool offsets_may_be_there(const struct services *parts, const struct image *img,
                           struct slice mirror, struct slice group, bool only_copied);
-/* From now on the offsets that were committed here for these topics count as copies. */
-bool offsets_hand_over(struct mirror_task *task, const struct image_topic **topics, int32_t count);
+/* From now on the offsets that were committed here for these topics count as copies. With
+ * `expels`, the present members of their groups will have to join again. */
+bool offsets_hand_over(struct mirror_task *task, const struct image_topic **topics, int32_t count,
+                       bool expels);

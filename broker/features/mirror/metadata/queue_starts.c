@@ -370,7 +370,8 @@ bool queue_starts_copy(struct mirror_task *task, const struct queues_round *roun
     watermarks_read(task, &all, &progress);
     MAP_FOR_EACH (entry, &all) {
         struct copied_queue *q = entry->value;
-        q->unknown = q->starts == NULL || !is_coordinated(task, q->source.id);
+        q->unknown = q->starts == NULL || !is_coordinated(task, q->source.id) ||
+                     !slice_is_null(ledger_get(task, LEDGER_MEMBERS, q->source.id));
         if (!q->unknown) {
             queue_compare(task, q, &progress);
             queue_write(task, q);
@@ -383,7 +384,7 @@ bool queue_starts_copy(struct mirror_task *task, const struct queues_round *roun
         const struct copied_queue *q = entry->value;
         if (!q->here.is_copy)
             (void)queue_marks_tell(task, (struct marks_scope){.group = q->source.id});
-        if (q->waiting != NULL)
+        if (q->waiting != NULL && q->waiting->held == NULL)
             q->waiting->held = written ? wait_reason(q) : NOT_YET;
     }
     progress_deinit(&progress);
@@ -418,7 +419,14 @@ void queue_starts_seek(struct mirror_task *task, struct queue_sought *all, int32
     map_deinit(&groups);
 }
 
-void queue_starts_hand_over(struct mirror_task *task)
+void queue_hand_over(struct mirror_task *task, struct slice group)
+{
+    struct local l = local_read(task->parts, task->img, task->name, group);
+    if (l.epoch[0] != '\0')
+        ledger_put(task, LEDGER_QUEUE, group, slice_from_text(l.epoch));
+}
+
+void queue_starts_hand_over(struct mirror_task *task, bool expels)
 {
     int count;
     const struct image_share *rows = image_shares(task->img, &count);
@@ -428,8 +436,10 @@ void queue_starts_hand_over(struct mirror_task *task)
         if (slice_equal(row->group, last) || !task_owns(task, topic) ||
             topic->mirror->state != MIRROR_SEALED || !is_chosen(task, row->group))
             continue;
-        struct local l = local_read(task->parts, task->img, task->name, row->group);
-        ledger_put(task, LEDGER_QUEUE, row->group, slice_from_text(l.epoch));
+        if (expels && groups_stored_members(task->parts->groups, row->group) > 0)
+            ledger_put(task, LEDGER_MEMBERS, row->group, SLICE("true"));
+        else
+            queue_hand_over(task, row->group);
         last = row->group;
     }
 }

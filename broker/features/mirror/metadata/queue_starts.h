@@ -43,8 +43,11 @@ struct queue_sought {
 /* Asks whether the source has these queues. A group that the mirror leaves alone counts as
  * found. */
 void queue_starts_seek(struct mirror_task *task, struct queue_sought *all, int32_t count);
-/* From now on the queues of the mirror's sealed topics count as copies. */
-void queue_starts_hand_over(struct mirror_task *task);
+/* From now on the queues of the mirror's sealed topics count as copies. With `expels`, their
+ * present workers will have to join again. */
+void queue_starts_hand_over(struct mirror_task *task, bool expels);
+/* The same for one group, unless it is no share group. */
+void queue_hand_over(struct mirror_task *task, struct slice group);
 /* The starts of the mirror's topics, for a failover point. */
 struct mirror_facts_queue *queue_starts_list(struct mirror_task *task, int32_t *count);
 /* Before a cut: no queue starts after these ends, nor a copied one after its start in `point`,

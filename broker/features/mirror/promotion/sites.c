@@ -491,9 +491,9 @@ static bool state_hand_over(struct turning *t, const struct image_topic **topics
     access_hand_over(t->task, former_copied(t, "acls"), former_copied(t, "quotas"));
     if (former_copied_queues(t)) {
         group_settings_hand_over(t->task);
-        queue_starts_hand_over(t->task);
+        queue_starts_hand_over(t->task, !t->turn->reverses);
     }
-    return offsets_hand_over(t->task, topics, count) &&
+    return offsets_hand_over(t->task, topics, count, !t->turn->reverses) &&
            mirror_set(t->task, MIRROR_FAILED_OVER, SLICE_NULL) && schemas_hand_over(t->task);
 }
 

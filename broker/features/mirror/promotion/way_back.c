@@ -118,7 +118,7 @@ bool way_back_follow(struct mirror_task *task, const struct image_topic **topics
                                 .time_ms = self_wall_ms(task->parts->self),
                                 .topics = TASK_ARRAY(task, struct command_mirrored, count)};
     int32_t staying = 0;
-    if (!source_has_all(task, topics, count) || !offsets_hand_over(task, topics, count) ||
+    if (!source_has_all(task, topics, count) || !offsets_hand_over(task, topics, count, false) ||
         !mirror_set(task, MIRROR_FAILED_OVER, SLICE_NULL))
         return false;
     FOR_EACH (topic, topics, count) {
