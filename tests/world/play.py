@@ -21,7 +21,7 @@ from clients import Clients
 from hardware import HARDWARE
 from harms import Harms, thin_bytes_per_s
 from nodes import BROKER_PORT, IDS, Cluster, Node, Programs, in_thread
-from plan import EVERYBODY, HARMS, WHILE_WORK_LASTS, Act, Plan, Step
+from plan import EVERYBODY, HARMS, LINKS, WHILE_WORK_LASTS, Act, Plan, Step
 from story import Story
 from tasks import BURST_BYTES, Operator
 from watch import Watch, until
@@ -72,6 +72,9 @@ class Play:
         return list(self.cluster.nodes.values())
 
     def _await_whole(self, limit_s: float) -> bool:
+        # TCP repeats a lost packet after a pause, so a link is silent for longer than its harm.
+        time.sleep(max([0, *(harm.ended_at + judge.NOTICED_S - time.monotonic()
+                             for harm in self.story.harms if harm.kind in LINKS)]))
         if not (is_whole := until(self.watch.is_whole, limit_s, 0.25)):
             self.story.find("not-whole", f"{limit_s} s after the last harm: {self.watch.trouble()}")
         return is_whole
