@@ -345,8 +345,9 @@ static const char *reason_to_close(const struct channel *c)
 {
     if (c->ssl == NULL)
         return "If it wants TLS, add --tls";
-    return SSL_get_certificate(c->ssl) == NULL ? "If it wants a certificate, add --cert FILE"
-                                               : "Perhaps it does not trust this certificate";
+    if (SSL_get_certificate(c->ssl) != NULL)
+        return "Perhaps it does not trust this certificate";
+    return "If it wants a certificate, add --cert FILE. A password may need another port";
 }
 
 /* Asks which versions the broker knows. This is the first request of each connection. */

@@ -42,7 +42,10 @@ static struct found find(struct request *req, int8_t key_type, struct slice key)
     struct found f = {.node_id = -1, .host = SLICE(""), .port = -1};
     f.err = may_find(req, key_type, key);
     if (f.err != ERR_NONE) {
-        f.message = "The client may not look for this coordinator";
+        f.message = key_type == KEY_GROUP ? "No ACL allows the client to use this group"
+                    : key_type == KEY_TRANSACTION
+                        ? "No ACL allows the client to use this transactional id"
+                        : "The client may not look for this coordinator";
         return f;
     }
     if (key_type == KEY_SHARE && share_key_valid(key)) {
