@@ -1,6 +1,8 @@
 /* See ring.h. */
 #include "replication/journal/ring.h"
 
+#include <string.h>
+
 #include "proto/base/check.h"
 #include "proto/base/mutant.h"
 #include "replication/log/segments/held.h"
@@ -13,20 +15,37 @@ void ring_init(struct ring *r, int64_t unit, int64_t limit)
     *r = (struct ring){.unit = unit,
                        .limit = limit - limit % unit,
                        .head = unit,
-                       .tail = unit,
+                       .stop = limit - limit % unit,
                        .next_number = 1,
                        .first_number = 1};
+}
+
+/* Returns where the room ends that begins at the header's end, or at that of a run. */
+static int64_t stop_of(const struct ring *r, int64_t position)
+{
+    int64_t stop = r->limit;
+    FOR_EACH (run, r->runs, r->runs_count)
+        if (run->begin >= position)
+            stop = MIN(stop, run->begin);
+    return stop;
+}
+
+/* The gaps are used last. Each would begin a run, and so leave more gaps for the next round. */
+static int64_t place_elsewhere(const struct ring *r, int64_t size)
+{
+    int64_t place = stop_of(r, r->unit) >= r->unit + size ? r->unit : -1;
+    FOR_EACH (run, r->runs, r->runs_count)
+        if (run->end > place && stop_of(r, run->end) >= run->end + size)
+            place = run->end;
+    return place < 0 && MUTANT(MUTANT_FULL_JOURNAL_WRAPS) ? r->unit : place;
 }
 
 int64_t ring_place(const struct ring *r, int64_t size)
 {
     size += (r->unit - size % r->unit) % r->unit;
-    /* The head never reaches the tail from behind, so they are equal only in an empty ring. */
-    if (r->head < r->tail)
-        return r->head + size < r->tail ? r->head : -1;
-    if (r->head + size <= r->limit)
-        return r->head;
-    return r->unit + size < r->tail || MUTANT(MUTANT_FULL_JOURNAL_WRAPS) ? r->unit : -1;
+    if (r->runs_count == RING_RUNS_MAX)
+        return -1;
+    return r->head + size <= r->stop ? r->head : place_elsewhere(r, size);
 }
 
 int64_t ring_block_bytes(const struct ring *r)
@@ -36,28 +55,43 @@ int64_t ring_block_bytes(const struct ring *r)
 
 void ring_wrote(struct ring *r, int64_t size)
 {
-    r->head = ring_place(r, size) + size;
+    int64_t position = ring_place(r, size);
+    if (position != r->head)
+        r->stop = stop_of(r, position);
+    if (r->runs_count == 0 || r->runs[r->runs_count - 1].end != position)
+        r->runs[r->runs_count++].begin = position;
+    r->head = r->runs[r->runs_count - 1].end = position + size;
+    r->used_bytes += size;
     r->next_number++;
 }
 
 void ring_release(struct ring *r, const struct ring *then)
 {
-    r->tail = then->head;
+    int freed = then->runs_count;
+    if (freed > 0 && r->runs[freed - 1].end > then->runs[freed - 1].end) {
+        freed--; /* that run has grown since */
+        r->runs[freed].begin = then->runs[freed].end;
+    }
+    r->runs_count -= freed;
+    memmove(r->runs, r->runs + freed, (size_t)r->runs_count * sizeof(*r->runs));
+    r->used_bytes -= then->used_bytes;
     r->first_number = then->next_number;
-    if (r->first_number == r->next_number) /* so the file of a quiet folder stays small */
-        r->head = r->tail = r->unit;
+    if (stop_of(r, r->unit) > r->unit)
+        r->head = r->unit;
+    r->stop = stop_of(r, r->head);
 }
 
 int64_t ring_used_bytes(const struct ring *r)
 {
-    return r->head >= r->tail ? r->head - r->tail : r->limit - r->tail + r->head - r->unit;
+    return r->used_bytes;
 }
 
 int64_t ring_drain_due_ms(const struct ring *r)
 {
     if (r->first_number == r->next_number)
         return INT64_MAX;
-    return ring_used_bytes(r) >= r->limit / 2 ? INT64_MIN : r->since_ms + RING_AGE_MS;
+    bool is_short = r->used_bytes >= r->limit / 2 || ring_place(r, 2 * ring_block_bytes(r)) < 0;
+    return is_short ? INT64_MIN : r->since_ms + RING_AGE_MS;
 }
 
 int ring_drainers(const struct ring *r)
@@ -77,10 +111,10 @@ bool ring_holds(bool held, int64_t entries_a_second, int64_t wanted, int64_t fre
 bool ring_is_demanded(struct ring_demand *d, int flushes, int32_t wanted, int64_t now_ms)
 {
     if (now_ms - d->since_ms > DEMAND_MS)
-        *d = (struct ring_demand){.since_ms = now_ms};
+        *d = (struct ring_demand){.since_ms = now_ms, .waiting = d->waiting};
     d->flushes += flushes;
-    if (d->flushes < wanted)
+    if (d->flushes < wanted && d->waiting < wanted)
         return false;
-    d->flushes = 0;
+    d->flushes = d->waiting = 0;
     return true;
 }

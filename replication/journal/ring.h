@@ -1,10 +1,11 @@
 /*
  * The journal's decisions: where a block goes, and when room is used again. Pure.
  *
- *   | header |  free  | tail ... blocks that count ... head |  free  | limit
+ *   | header | run 3 ... head   free | run 1 | run 2 |   free, never written   | limit
  *
- * The head goes back to the beginning when a block does not fit before the limit. Only a drain
- * moves the tail.
+ * The blocks that count lie in a few runs, and only a drain frees them. The head then goes back to
+ * the beginning, because disk blocks that the file has already cost less to write. Where it meets a
+ * run, it goes on behind the last one.
  */
 #pragma once
 
@@ -14,12 +15,19 @@
 #define RING_DRAINERS_MAX 16
 #define RING_AGE_MS       30000 /* the kernel has written most pages of the segments by then */
 
+#define RING_RUNS_MAX 16
+
 struct ring {
-    int64_t unit;  /* the header's room; all positions and sizes are multiples of it */
-    int64_t limit; /* of the file's size */
-    int64_t head, tail;
-    int64_t next_number, first_number; /* of the blocks at head and tail */
+    int64_t unit;       /* the header's room; all positions and sizes are multiples of it */
+    int64_t limit;      /* of the file's size */
+    int64_t head, stop; /* the next blocks go between these */
+    int64_t used_bytes;
+    int64_t next_number, first_number; /* of the next block, and of the oldest that counts */
     int64_t since_ms;                  /* of the oldest commit that no drain covers */
+    int runs_count;
+    struct ring_run {
+        int64_t begin, end;
+    } runs[RING_RUNS_MAX]; /* the oldest first */
 };
 
 void ring_init(struct ring *r, int64_t unit, int64_t limit);
@@ -30,7 +38,7 @@ int64_t ring_place(const struct ring *r, int64_t size);
 int64_t ring_block_bytes(const struct ring *r);
 /* Notes that this block was written. */
 void ring_wrote(struct ring *r, int64_t size);
-/* Frees the blocks that were there when the ring was `then`. */
+/* Frees the blocks that were there when the ring was `then`. None was freed since. */
 void ring_release(struct ring *r, const struct ring *then);
 int64_t ring_used_bytes(const struct ring *r);
 /* Returns when the next drain is due; INT64_MAX: there is nothing to drain. */
@@ -51,7 +59,9 @@ bool ring_holds(bool held, int64_t entries_a_second, int64_t wanted, int64_t fre
 struct ring_demand {
     int64_t since_ms;
     int64_t flushes;
+    int64_t waiting; /* the syncs that were asked for since one has ended; the caller keeps it */
 };
 
-/* Notes flushes that would pay. Returns true if `wanted` of them came within a few seconds. */
+/* Notes flushes that would pay. Returns true if `wanted` of them came within a few seconds, or if
+ * so many syncs wait. */
 bool ring_is_demanded(struct ring_demand *d, int flushes, int32_t wanted, int64_t now_ms);

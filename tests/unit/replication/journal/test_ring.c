@@ -41,6 +41,22 @@ TEST(a_block_never_takes_the_room_of_one_that_counts)
     assert_true(wraps > 100 && refusals > 100);
 }
 
+TEST(a_steady_load_keeps_to_the_room_of_two_drains)
+{
+    struct ring r, then = {0};
+    int64_t end = 0;
+    ring_init(&r, 8, 1 << 30);
+    for (int i = 1; i <= 100000; i++) { /* a drain begins after 300 blocks, and lasts for 100 */
+        ring_wrote(&r, 8 + 8 * (i % 3));
+        end = MAX(end, r.head);
+        if (i % 300 == 0)
+            then = r;
+        if (i > 300 && i % 300 == 100)
+            ring_release(&r, &then);
+    }
+    assert_in_range(end, 400 * 16, 2 * 400 * 16);
+}
+
 TEST(a_drain_is_due_when_it_is_half_full_or_old)
 {
     struct ring r;
@@ -66,6 +82,8 @@ TEST(only_flushes_in_a_short_time_demand_a_journal)
     assert_false(ring_is_demanded(&d, 1, 3, 1000000));
     assert_false(ring_is_demanded(&d, 1, 3, 1000001));
     assert_true(ring_is_demanded(&d, 1, 3, 1000002));
+    d.waiting = 3;
+    assert_true(ring_is_demanded(&d, 1, 3, 2000000));
 }
 
 TEST(no_bit_of_a_block_changes_unnoticed)
