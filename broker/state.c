@@ -48,7 +48,7 @@ STATE("notes on a log: `LOG/purge-*` `LOG/compact*` `LOG/truncation-*` `LOG/mixe
 STATE("files being replaced or deleted: `LOG/*.deleted` `LOG/*.cleaned` `LOG/*.tmp` `*-delete/*` "
       "`*-future/*`", DELETED_TOPIC("deleted"), BACKUP("not copied"), RESTORE("not needed"),
       MIRROR("not copied"))
-STATE("the journal: `.millrace-journal` `LOG/*.journaled`",
+STATE("the journal: `.millrace-journal` `LOG/*.journaled` `LOG/*.unjournaled`",
       DELETED_TOPIC("its batches **stay** until they are overwritten, and are never replayed"),
       BACKUP("not copied, but both kinds of backup have its acknowledged records"),
       RESTORE("begins empty"), MIRROR("not copied"))

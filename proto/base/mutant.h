@@ -76,6 +76,8 @@ enum mutant {
     MUTANT_PURGES_NOT_COUNTED = 82,   /* a copy goes on although its leader has purged more */
     MUTANT_COPY_OF_TWO_LEADERS = 83,  /* a copy goes on with another leader's purged log */
     MUTANT_MARKERS_GO_UNNOTED = 84,   /* only tombstones count as purged, not markers */
+    MUTANT_LAYOUTS_IGNORED = 88,      /* a replay writes only batches */
+    MUTANT_LEFT_MARK_RETURNS = 89,    /* a replay makes a mark again that the log has given up */
     MUTANT_JOURNAL_UNSYNCED = 90,     /* a block of the journal counts without a sync */
     MUTANT_MARKS_IGNORED = 91,        /* a replay undoes truncations, and fills new logs */
     MUTANT_MARK_GOES_UNSYNCED = 92,   /* a log's entries become void before its segment is synced */

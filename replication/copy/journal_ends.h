@@ -9,8 +9,8 @@
 
 struct journal_ends;
 
-/* Reads the folder's journal, if it has one. 0, -EFBIG above JOURNAL_ENDS_BYTES_MAX, or another
- * -errno. The caller frees *out in any case. */
+/* Reads the folder's journal, if it has one. 0, -EFBIG above JOURNAL_ENDS_BYTES_MAX, or an error
+ * of journal_each_lacking(). The caller frees *out in any case. */
 int journal_ends_read(const struct fs *fs, const char *dir, struct journal_ends **out) MUST_CHECK;
 void journal_ends_free(struct journal_ends *ends); /* `ends` may be NULL */
 

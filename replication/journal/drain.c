@@ -5,7 +5,7 @@
 
 #include "proto/base/clock.h"
 #include "replication/journal/costs.h"
-#include "replication/log/segments/segment.h"
+#include "replication/log/segments/owed.h"
 
 #define GROUP 32 /* segments whose bytes go to the disk together */
 
@@ -25,7 +25,7 @@ static void drain_run(void *drain)
         if (!atomic_load(&d->hurries) && !atomic_load(&d->awaited))
             usleep((useconds_t)costs_drain_pause_us(sync_us, d->segments.count));
         int64_t began_us = clock_monotonic_us();
-        d->segments.items[i].err = segment_settle(d->segments.items[i].seg);
+        d->segments.items[i].err = owed_settle(d->segments.items[i].seg);
         sync_us = clock_monotonic_us() - began_us;
         if (atomic_fetch_add(&d->done, 1) + 1 == d->segments.count && d->waiting != NULL)
             rest_cut(d->waiting);
@@ -58,7 +58,7 @@ int drain_await(struct drain *d, int threads)
         pthread_join(*thread, NULL);
     vec_deinit(&d->threads);
     FOR_EACH (s, d->segments.items, (ptrdiff_t)d->segments.count)
-        if (s->err != 0 && (err == 0 || fs_is_full(err)))
+        if (s->err != 0 && (err == 0 || fs_error_passes(err)))
             err = s->err;
     return err;
 }

@@ -1,8 +1,8 @@
 /*
- * Syncs a set of segments, so that the journal need not keep their entries. A disk combines syncs
- * that come at the same time, so threads can be added. With several threads, the bytes of the next
- * segments are also written ahead of their syncs. That is faster, but delays all other syncs. A
- * single thread even pauses between its syncs.
+ * Syncs a set of segments and the files that they owe (owed.h), so that the journal need not keep
+ * their entries. A disk combines syncs that come at the same time, so threads can be added. With
+ * several threads, the bytes of the next segments are also written ahead of their syncs. That is
+ * faster, but delays all other syncs. A single thread even pauses between its syncs.
  *
  * One thread at a time calls these functions.
  */
@@ -29,7 +29,7 @@ struct drain {
 /* Starts threads until `threads` of them work on it. Returns false if none could be started. */
 bool drain_help(struct drain *d, int threads);
 bool drain_is_done(const struct drain *d);
-/* Syncs what is left, with the help of `threads`. 0 or -errno, which is fs_is_full() only if
+/* Syncs what is left, with the help of `threads`. 0 or -errno, which passes (fs.h) only if
  * another drain of the same segments may succeed. */
 int drain_await(struct drain *d, int threads) MUST_CHECK;
 /* Empties a drain that has no threads, without a sync. */

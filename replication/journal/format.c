@@ -9,7 +9,8 @@
 #include "proto/base/order.h"
 #include "proto/wire.h"
 
-#define VERSION         3
+#define VERSION         4
+#define VERSION_EMPTY   3 /* the same without layouts, which an emptied journal cannot have */
 #define VERSION_OLDEST  2 /* the same, with blocks of at most 2 MiB */
 #define CHECKSUM_SIZE   4
 #define ENTRY_HEAD_SIZE 29
@@ -21,7 +22,7 @@ static uint32_t checksum(const uint8_t *bytes, size_t size)
 
 void journal_header_encode(const struct journal_header *h, uint8_t out[JOURNAL_HEADER_SIZE])
 {
-    wire_store(out + 4, VERSION, 4);
+    wire_store(out + 4, h->id != 0 ? VERSION : VERSION_EMPTY, 4);
     wire_store(out + 8, (uint64_t)h->id, 8);
     wire_store(out + 16, (uint64_t)h->first_number, 8);
     wire_store(out + 24, (uint64_t)h->file_size, 8);
@@ -75,7 +76,7 @@ int journal_entry_next(struct slice *rest, struct journal_entry *entry)
     size_t size = wire_get_u32(&r), name_size = (uint8_t)wire_get_i8(&r);
     const uint8_t *name = wire_take(&r, name_size + size);
     if (name == NULL || name_size == 0 || memchr(name, '/', name_size) != NULL ||
-        entry->position < 0 || entry->position > INT32_MAX)
+        entry->position < JOURNAL_LAYOUT || entry->position > INT32_MAX)
         return -EBADMSG;
     entry->folder = slice_of(name, name_size);
     entry->batches = slice_of(name + name_size, size);

@@ -6,6 +6,9 @@
  *   block   checksum 4, size 4, id 8, number 8, first of its commit 8, entries
  *   entry   mark 8, segment 8, position 8, size 4, name size 1, name, batches
  *
+ * An entry with the position -1 has a layout of the log's folder in the place of batches
+ * (../log/layout.h).
+ *
  * A checksum covers what follows it, without the padding. The id is random, so nothing that a
  * client writes looks like a block. A commit is one or more blocks and one sync. All blocks before
  * its first one are on disk, so only those of the newest commit can be torn.
@@ -18,6 +21,7 @@
 #define JOURNAL_HEADER_SIZE     32
 #define JOURNAL_BLOCK_HEAD_SIZE 32
 #define JOURNAL_BLOCK_BYTES_MAX (10 << 20)
+#define JOURNAL_LAYOUT          (-1) /* as an entry's position */
 
 struct journal_header {
     int64_t id;

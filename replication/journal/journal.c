@@ -19,9 +19,13 @@
  *   is opened (replay.c). That can be repeated, because an entry is only bytes and their place. A
  *   block never shares a page with an earlier one, so a torn write can harm only the newest commit,
  *   which nobody has counted.
+ * - The power fails, and takes a new segment, epoch or mark with it, which were not synced. A flush
+ *   that brings one of them also gives the journal the folder's layout (../log/layout.h). The
+ *   next start makes the files again. Only the name of a new folder is synced, beside the journal
+ *   and once for all of them. Otherwise a folder that is missing might never have been deleted.
  * - A log is truncated or compacted, and other bytes get the place of an entry. A replay would undo
- *   that. So an entry counts only while a mark is in the log's folder, and the log first syncs its
- *   segments and removes the mark (../log/log_journal.h).
+ *   that. So an entry counts only under the log's mark, and the log first syncs its files and
+ *   replaces the mark (../log/log_journal.h).
  * - The journal is full, or its write or sync fails. Those flushes sync their own segments instead.
  *   A failed journal takes nothing more.
  * - A drain cannot sync a segment. The journal may then have the only good copy on this disk. So
@@ -42,8 +46,10 @@
 #include "proto/base/rng.h"
 #include "replication/journal/format.h"
 #include "replication/journal/ring.h"
+#include "replication/log/log_journal.h"
 #include "replication/log/segments/segment.h"
 
+#define ENTRIES_MAX  9 /* of a flush */
 #define HUGE_PAGE    (2 << 20)
 #define FIRST_UNITS  256 /* the file's first size */
 #define BEHIND_UNITS 16  /* a segment with fewer is not written behind */
@@ -58,6 +64,8 @@ struct commit {
     int64_t entries;
     int64_t bytes; /* that were written */
     int error;     /* of a write */
+    bool has_new_log;
+    int names_error; /* of the log folder's sync, which a new log needs */
 };
 
 struct journal {
@@ -76,7 +84,7 @@ struct journal {
     int64_t drains;          /* the number of the next drain */
     bool undrained;          /* a commit was made since the last drain began */
     struct segment *fullest; /* of its segments, to be written behind next; NULL: none */
-    _Atomic int64_t last_mark;
+    int64_t last_mark;
     atomic_bool broken;
     int kept; /* -errno of a segment's sync: the entries must stay */
 };
@@ -106,6 +114,20 @@ static int header_change(struct journal *j, struct journal_header h)
     return err;
 }
 
+/* The header names the file's size before a block relies on it. So a start can tell a file that was
+ * cut short. */
+static int grow(struct journal *j, int64_t end)
+{
+    const struct fs *fs = j->place.fs;
+    struct journal_header h = j->header;
+    h.file_size = MIN(MAX(2 * end, FIRST_UNITS * j->ring.unit), j->ring.limit);
+    int err = fs->truncate(fs->arg, j->file, h.file_size);
+    if (err != 0)
+        return err;
+    err = fs->sync(fs->arg, j->file);
+    return fs_error_final(err == 0 ? header_change(j, h) : err);
+}
+
 /* --- Opening and closing --- */
 
 static int64_t new_id(void)
@@ -132,13 +154,15 @@ int journal_open(const struct journal_place *place, int64_t bytes_max,
     j->header = (struct journal_header){.id = new_id(), .first_number = 1};
     j->filled_size = place->unit;
     j->drains = j->unsynced_number = 1;
-    atomic_init(&j->last_mark, j->header.id);
+    j->last_mark = j->header.id;
     ring_init(&j->ring, place->unit, bytes_max);
     file_path(place, path);
     (void)fs->remove(fs->arg, path); /* a sync of the earlier try's file may have failed */
     int err = fs->open(fs->arg, path, FS_CREATE_NEW, &j->file);
     if (err == 0)
         err = header_change(j, j->header);
+    if (err == 0)
+        err = grow(j, 0); /* or the first commit would wait for it */
     if (err == 0)
         err = fs->sync_dir(fs->arg, place->dir);
     if (err == 0)
@@ -193,7 +217,7 @@ void journal_free(struct journal *j)
 
 int64_t journal_new_mark(struct journal *j)
 {
-    return atomic_fetch_add(&j->last_mark, 1) + 1;
+    return j->last_mark += LOG_MARKS_APART;
 }
 
 bool journal_is_broken(const struct journal *j)
@@ -225,19 +249,32 @@ static struct journal_entry entry_of(const struct log_flush *flush)
                                   .batches.size = (size_t)(flush->end_position - flush->position)};
 }
 
-static int64_t size_with(const struct journal *j, const struct journal_entry *entry)
+/* Returns the entries of a flush with changes: one for each segment, and then the layout. */
+static int entries_of(const struct log_flush *flush, struct journal_entry out[ENTRIES_MAX])
 {
-    return (int64_t)(MAX(j->block.size, (size_t)JOURNAL_BLOCK_HEAD_SIZE) +
-                     journal_entry_size(entry));
+    int count = flush->segments_count;
+    out[count] = entry_of(flush);
+    for (int i = 0; i < count; i++) {
+        const struct log_change *change = &flush->changes->of[i];
+        out[i] = out[count];
+        out[i].segment = ((const struct segment *)flush->segments[i])->base_offset;
+        out[i].position = change->position;
+        out[i].batches.size = (size_t)(change->end_position - change->position);
+    }
+    out[count].position = JOURNAL_LAYOUT;
+    out[count].batches = buffer_slice(&flush->changes->layout);
+    return count + 1;
 }
 
 /* Batches that are not held come from the page cache. If the kernel has failed to write a page and
  * dropped it, they are wrong, and only a sync of the segment tells the error. */
-static bool batches_read(const struct log_flush *flush, uint8_t *to, size_t size)
+static bool batches_add(struct journal *j, struct segment *seg, const struct journal_entry *entry)
 {
-    struct segment *seg = flush->segments[0];
+    uint8_t *to = journal_entry_add(&j->block, entry);
+    size_t size = entry->batches.size;
     struct file_range held;
-    if (held_read(seg, flush->position, (int32_t)size, &held)) {
+    seg->piled_bytes += (int64_t)size;
+    if (held_read(seg, entry->position, (int32_t)size, &held)) {
         memcpy(to, held.bytes, size);
         held.release(held.owner);
         return true;
@@ -245,26 +282,12 @@ static bool batches_read(const struct log_flush *flush, uint8_t *to, size_t size
     struct slice rest = slice_of(to, size), batch;
     struct batch_header h;
     if (held_write(seg) != 0 ||
-        seg->fs->read(seg->fs->arg, seg->log.file, to, size, flush->position) != (int64_t)size)
+        seg->fs->read(seg->fs->arg, seg->log.file, to, size, entry->position) != (int64_t)size)
         return false;
     while (batch_next(&rest, &batch, &h) > 0)
         if (!batch_crc_matches(batch))
             return false;
     return rest.size == 0;
-}
-
-/* The header names the file's size before a block relies on it. So a start can tell a file that was
- * cut short. */
-static int grow(struct journal *j, int64_t end)
-{
-    const struct fs *fs = j->place.fs;
-    struct journal_header h = j->header;
-    h.file_size = MIN(MAX(2 * end, FIRST_UNITS * j->ring.unit), j->ring.limit);
-    int err = fs->truncate(fs->arg, j->file, h.file_size);
-    if (err != 0)
-        return err;
-    err = fs->sync(fs->arg, j->file);
-    return fs_error_final(err == 0 ? header_change(j, h) : err);
 }
 
 /* A sync takes twice as long if the file system must also store new disk blocks. So they are
@@ -319,33 +342,66 @@ static void drain_later(struct journal *j, struct segment *seg)
     vec_push(&j->next.segments, (struct drained){.seg = seg});
 }
 
+/* Whether the block can grow by `size` bytes that come from this segment. */
+static bool has_room(struct journal *j, const struct segment *seg, size_t size)
+{
+    size += MAX(j->block.size, (size_t)JOURNAL_BLOCK_HEAD_SIZE);
+    if (j->commit.error != 0 || size > JOURNAL_BLOCK_BYTES_MAX)
+        return false;
+    bool too_many = j->place.segments_max > 0 && j->next.segments.count >= j->place.segments_max &&
+                    seg->drain != j->drains;
+    if (!too_many && ring_place(&j->ring, (int64_t)size) >= 0)
+        return true;
+    atomic_fetch_add(&j->counts->of[JOURNAL_REFUSALS], 1);
+    return false;
+}
+
+/* All entries of a flush are in one block, so a torn write keeps all or none of them. */
+static bool changes_add(struct journal *j, const struct log_flush *flush)
+{
+    struct journal_entry entries[ENTRIES_MAX];
+    int count = entries_of(flush, entries), last = count - 1;
+    size_t size = 0;
+    FOR_EACH (entry, entries, count)
+        size += journal_entry_size(entry);
+    if (!has_room(j, flush->segments[last - 1], size))
+        return false;
+    for (int i = 0; i < last; i++)
+        if (entries[i].batches.size > 0 && !batches_add(j, flush->segments[i], &entries[i]))
+            return false;
+    memcpy(journal_entry_add(&j->block, &entries[last]), entries[last].batches.data,
+           entries[last].batches.size);
+    for (int i = 0; i < last; i++)
+        drain_later(j, flush->segments[i]);
+    j->commit.has_new_log |= flush->first;
+    return true;
+}
+
+static bool end_add(struct journal *j, const struct log_flush *flush)
+{
+    struct segment *seg = flush->segments[0];
+    struct journal_entry entry = entry_of(flush);
+    if (!has_room(j, seg, journal_entry_size(&entry)) || !batches_add(j, seg, &entry))
+        return false;
+    if (j->fullest == NULL || seg->piled_bytes > j->fullest->piled_bytes)
+        j->fullest = seg;
+    drain_later(j, seg);
+    return true;
+}
+
 bool journal_add(struct journal *j, const struct log_flush *flush)
 {
     if (flush->mark == 0 || journal_is_broken(j))
         return false;
     if ((int64_t)j->block.size >= ring_block_bytes(&j->ring))
         block_write(j);
-    struct segment *seg = flush->segments[0];
-    struct journal_entry entry = entry_of(flush);
     size_t size = j->block.size;
-    if (j->commit.error != 0 || size_with(j, &entry) > JOURNAL_BLOCK_BYTES_MAX)
-        return false;
-    bool too_many = j->place.segments_max > 0 && j->next.segments.count >= j->place.segments_max &&
-                    seg->drain != j->drains;
-    if (too_many || ring_place(&j->ring, size_with(j, &entry)) < 0) {
-        atomic_fetch_add(&j->counts->of[JOURNAL_REFUSALS], 1);
-        return false;
-    }
-    if (!batches_read(flush, journal_entry_add(&j->block, &entry), entry.batches.size)) {
+    bool added = flush->changes != NULL ? changes_add(j, flush) : end_add(j, flush);
+    if (added)
+        j->commit.entries++;
+    else
         j->block.size = size;
-        return false;
-    }
-    j->commit.entries++;
-    seg->piled_bytes += (int64_t)entry.batches.size;
-    if (j->fullest == NULL || seg->piled_bytes > j->fullest->piled_bytes)
-        j->fullest = seg;
-    drain_later(j, seg);
-    return true;
+    return added;
 }
 
 bool journal_commit_is_due(const struct journal *j)
@@ -361,16 +417,35 @@ static void uncache(const struct journal *j)
         j->place.fs->uncache(j->place.fs->arg, j->file, from, j->ring.head - from);
 }
 
-int journal_commit(struct journal *j, int64_t now_ms)
+static void names_sync(void *arg)
+{
+    struct journal *j = arg;
+    j->commit.names_error = j->place.fs->sync_dir(j->place.fs->arg, j->place.dir);
+}
+
+static int commit_sync(struct journal *j)
 {
     const struct fs *fs = j->place.fs;
+    pthread_t thread;
+    bool beside = j->commit.has_new_log && j->place.threads > 0 &&
+                  thread_start(&thread, &FLUSH, "journal-names", names_sync, j) == 0;
+    int err = fs_error_final(fs->sync(fs->arg, j->file));
+    if (beside)
+        pthread_join(thread, NULL);
+    else if (j->commit.has_new_log)
+        names_sync(j);
+    return err != 0 ? err : j->commit.names_error;
+}
+
+int journal_commit(struct journal *j, int64_t now_ms)
+{
     if (j->commit.entries == 0)
         return 0;
     if (j->block.size > 0)
         block_write(j);
     int err = j->commit.error;
     if (err == 0 && !MUTANT(MUTANT_JOURNAL_UNSYNCED))
-        err = fs_error_final(fs->sync(fs->arg, j->file));
+        err = commit_sync(j);
     if (err == 0) {
         j->unsynced_number = j->ring.next_number;
         uncache(j);
@@ -428,11 +503,11 @@ int journal_drain_end(struct journal *j, struct drain *drain)
 {
     atomic_fetch_add(&j->counts->of[JOURNAL_SEGMENT_SYNCS], (int64_t)drain->segments.count);
     int sync_error = drain_await(drain, 0);
-    FOR_EACH (s, drain->segments.items, fs_is_full(sync_error) ? drain->segments.count : 0)
+    FOR_EACH (s, drain->segments.items, fs_error_passes(sync_error) ? drain->segments.count : 0)
         if (s->err != 0) /* another one may be deleted, and has to free its room */
             drain_later(j, s->seg);
     drain_drop(drain);
-    if (fs_is_full(sync_error))
+    if (fs_error_passes(sync_error))
         return sync_error;
     struct journal_header h = j->header;
     h.first_number = j->drained.next_number;

@@ -58,14 +58,14 @@ void journal_free(struct journal *j);
 /* Empties the file durably, then takes the note back, then removes the file. 0 or -errno. */
 int journal_remove(const struct journal_place *place, bool noted) MUST_CHECK;
 
-/* Returns a number for log_join_journal() that no log has had. Any thread. */
+/* Returns a number for log_join_journal() that no log has had. */
 int64_t journal_new_mark(struct journal *j);
 /* A sync has failed, so it takes nothing more. Any thread. */
 bool journal_is_broken(const struct journal *j);
 
 /* Whether so much was added that a larger commit would only delay it. */
 bool journal_commit_is_due(const struct journal *j);
-/* Copies the batches of a flush into the next commit. Returns false if it cannot take them; the
+/* Copies an offered flush (log_offer_flush()) into the next commit. Returns false if it cannot; the
  * caller then uses log_flush_sync(). The log's lock is not needed. */
 bool journal_add(struct journal *j, const struct log_flush *flush) MUST_CHECK;
 /* Writes and syncs what was added. After 0, those flushes are durable, and log_flush_end() follows.
@@ -85,5 +85,5 @@ int journal_drainers(const struct journal *j);
 void journal_drain_begin(struct journal *j, struct drain *drain);
 /* Finishes the drain, and frees the room of its blocks. Returns 0, or -errno of a segment's sync.
  * All entries are then kept for the next start, and the caller uses log_check_journaled().
- * After fs_is_full(), nothing has failed: the next drain takes the unwritten segments, too. */
+ * After fs_error_passes(), nothing has failed: the next drain takes those segments, too. */
 int journal_drain_end(struct journal *j, struct drain *drain) MUST_CHECK;

@@ -2,6 +2,9 @@
  * Reads the journal from its beginning to its end. The order of the entries does not matter: each
  * has its place in a segment, and none contradicts another. So a replay can be repeated, and the
  * blocks after a damaged one are used, too.
+ *
+ * The layouts are gathered on the way. If a folder lacks files that its layout names, they are
+ * made, and the journal is read once more.
  */
 #include "replication/journal/replay.h"
 
@@ -17,6 +20,8 @@
 #include "replication/log/files/file_names.h"
 #include "replication/log/log_journal.h"
 #include "replication/log/log_parts.h"
+#include "replication/log/recovery/restoring.h"
+#include "replication/log/segments/owed.h"
 
 #define UNCACHE_BYTES (8 << 20)  /* what was read would push records out of the page cache */
 #define RUNS_BYTES    (16 << 20) /* each segment's run may reach an equal part of this */
@@ -26,6 +31,13 @@ struct run {
     struct segment *seg; /* NULL: its entries are void */
     int64_t position;
     struct buffer bytes;
+};
+
+/* The layouts of a folder's newest mark. The log has left the earlier ones, or is another. */
+struct folder {
+    int64_t mark, number; /* of the last block with one of them */
+    struct layout layout;
+    bool counts;
 };
 
 struct replay {
@@ -38,6 +50,7 @@ struct replay {
     struct buffer block, compared;
     VEC(struct journal_numbers) numbers; /* of the blocks */
     struct map runs;                     /* mark and base offset -> struct run */
+    struct map folders;                  /* name -> struct folder */
     struct drain drain;                  /* has the references */
     int64_t entries, bytes;
 };
@@ -125,13 +138,30 @@ static int entry_compare(struct replay *r, struct segment *seg, const struct jou
     return fs_find_file(seg->fs, path) != -ENOENT ? r->each(r->arg, entry) : 0;
 }
 
-static int entries_use(struct replay *r, struct slice rest)
+static void layout_take(struct replay *r, const struct journal_entry *entry, int64_t number)
+{
+    struct folder *f = map_find(&r->folders, entry->folder);
+    if (f == NULL)
+        (void)map_put(&r->folders, entry->folder, f = mem_zalloc(sizeof(*f)));
+    if (f->mark != entry->mark && number < f->number)
+        return;
+    if (f->mark != entry->mark)
+        layout_deinit(&f->layout);
+    f->mark = entry->mark;
+    f->number = MAX(f->number, number);
+    if (layout_merge(&f->layout, entry->batches) != 0)
+        r->damage = "an entry is not understood";
+}
+
+static int entries_use(struct replay *r, struct slice rest, int64_t number)
 {
     struct journal_entry entry;
     struct run *run;
     int found, err = 0;
     while (err == 0 && (found = journal_entry_next(&rest, &entry)) > 0)
-        if ((err = run_of(r, &entry, &run)) == 0 && run->seg != NULL)
+        if (entry.position == JOURNAL_LAYOUT)
+            layout_take(r, &entry, number);
+        else if ((err = run_of(r, &entry, &run)) == 0 && run->seg != NULL)
             err = r->each ? entry_compare(r, run->seg, &entry) : entry_write(r, run, &entry);
     if (found < 0)
         r->damage = "an entry is not understood";
@@ -157,7 +187,7 @@ static int block_use(struct replay *r, int64_t position, int64_t *size)
         return (int)MIN(got, 0);
     *size = got;
     vec_push(&r->numbers, number);
-    return entries_use(r, entries);
+    return entries_use(r, entries, number.own);
 }
 
 static int header_load(struct replay *r, int64_t noted_id)
@@ -223,28 +253,96 @@ static int file_use(struct replay *r, int64_t noted_id)
     return err == -ENOENT ? -EIO : err;
 }
 
-/* --- A damaged journal --- */
+/* --- Layouts --- */
 
-static int is_mark(void *arg, const char *name)
+typedef int folder_step(struct replay *r, struct folder *f, const struct restoring *restoring);
+
+/* Returns the first -errno of a step, or else the highest result. */
+static int folders_each(struct replay *r, folder_step *step)
 {
-    int64_t mark;
-    (void)arg;
-    return log_parse_name(name, LOG_MARK_SUFFIX, &mark);
+    char dir[FS_PATH_MAX];
+    int most = 0;
+    MAP_FOR_EACH (each, &r->folders) {
+        struct folder *f = each->value;
+        if (f->layout.metadata == NULL || MUTANT(MUTANT_LAYOUTS_IGNORED))
+            continue;
+        snprintf(dir, sizeof(dir), "%s/" SLICE_FMT, r->place->dir, SLICE_ARG(each->key));
+        int result = step(r, f, &(struct restoring){r->place->fs, dir, f->mark, &f->layout});
+        if (result < 0 && r->each == NULL)
+            LOG_ERROR("cannot write an entry of the journal", "dir=%s reason=\"%s\"", dir,
+                      strerror(-result));
+        if (result < 0)
+            return result == -ENOENT ? -EIO : result; /* it is not the journal that is missing */
+        most = MAX(most, result);
+    }
+    return most;
 }
 
+static int look(struct replay *r, struct folder *f, const struct restoring *restoring)
+{
+    (void)r, (void)f;
+    return restoring_look(restoring);
+}
+
+static int make_files(struct replay *r, struct folder *f, const struct restoring *restoring)
+{
+    int state = restoring_make_files(restoring);
+    (void)r;
+    f->counts = state > RESTORING_VOID;
+    return state;
+}
+
+static int finish(struct replay *r, struct folder *f, const struct restoring *restoring)
+{
+    if (!f->counts)
+        return 0;
+    struct segment *seg = segment_new(restoring->fs, restoring->dir, f->layout.segment);
+    owed_add(seg, OWED_FOLDER | OWED_EPOCHS | (f->layout.flags & LAYOUT_FIRST ? OWED_METADATA : 0));
+    vec_push(&r->drain.segments, (struct drained){.seg = seg});
+    return restoring_make_epochs(restoring);
+}
+
+static void replay_deinit(struct replay *r)
+{
+    MAP_FOR_EACH (each, &r->folders) {
+        layout_deinit(&((struct folder *)each->value)->layout);
+        free(each->value);
+    }
+    map_deinit(&r->folders);
+    drain_drop(&r->drain);
+}
+
+/* Writes all that the journal has, without a sync. *segments is the number of those with
+ * entries. */
+static int write_all(struct replay *r, int64_t noted_id, size_t *segments)
+{
+    int err = file_use(r, noted_id);
+    int state = err == 0 ? folders_each(r, make_files) : err;
+    if (state == RESTORING_LACKS_FILES) {
+        drain_drop(&r->drain);
+        r->entries = r->bytes = 0;
+        state = file_use(r, noted_id);
+    }
+    *segments = r->drain.segments.count;
+    return state < 0 ? state : folders_each(r, finish);
+}
+
+/* --- A damaged journal --- */
+
+/* Each log gets the note, because a power cut may have taken its mark. */
 static int note_loss(void *arg, const char *name)
 {
     const struct journal_place *place = arg;
     char dir[FS_PATH_MAX], path[FS_PATH_MAX + 32];
+    const char *dash = strrchr(name, '-');
+    if (dash == NULL || dash[1] == '\0' || dash[1 + strspn(dash + 1, "0123456789")] != '\0')
+        return 0;
     snprintf(dir, sizeof(dir), "%s/%s", place->dir, name);
     snprintf(path, sizeof(path), "%s/" LOG_LOSS_FILE, dir);
-    /* Other folders, such as lost+found, may not be readable. */
-    int marked =
-        strchr(name, '-') != NULL ? place->fs->list(place->fs->arg, dir, is_mark, NULL) : 0;
-    if (marked <= 0)
-        return marked == -ENOTDIR || marked == -ENOENT || marked == -EACCES ? 0 : marked;
     int err = fs_put_text(place->fs, path, ""); /* without bytes, it fits on a full disk */
-    return err == 0 ? place->fs->sync_dir(place->fs->arg, dir) : err;
+    if (err == 0)
+        err = place->fs->sync_dir(place->fs->arg, dir);
+    return err == -ENOTDIR || err == -ENOENT || err == -EACCES ? 0 : err;
 }
 
 static int doubt(const struct journal_place *place, const char *damage)
@@ -261,8 +359,8 @@ int journal_replay(const struct journal_place *place, int64_t noted_id)
 {
     struct replay r = {.place = place};
     int64_t started_ms = clock_monotonic_ms();
-    int err = file_use(&r, noted_id);
-    size_t segments = r.drain.segments.count;
+    size_t segments;
+    int err = write_all(&r, noted_id, &segments);
     if (err == -ENOENT && noted_id == 0)
         return 0;
     if (err == -ENOENT) {
@@ -271,7 +369,7 @@ int journal_replay(const struct journal_place *place, int64_t noted_id)
     }
     if (err == 0 && !MUTANT(MUTANT_REPLAY_UNSYNCED))
         err = drain_await(&r.drain, place->threads);
-    drain_drop(&r.drain);
+    replay_deinit(&r);
     /* Without the note, a crash has cut the journal's creation short. */
     if (err == 0 && r.damage != NULL && (noted_id != 0 || r.header.id != 0))
         err = doubt(place, r.damage);
@@ -284,11 +382,29 @@ int journal_replay(const struct journal_place *place, int64_t noted_id)
     return err;
 }
 
-int journal_each_lacking(const struct fs *fs, const char *dir, journal_visit *each, void *arg)
+/* *state is the worst one of a folder. */
+static int compare(const struct fs *fs, const char *dir, journal_visit *each, void *arg, int *state)
 {
     struct journal_place place = {.fs = fs, .dir = dir, .unit = JOURNAL_UNIT};
     struct replay r = {.place = &place, .each = each, .arg = arg};
     int found = file_use(&r, 0);
-    drain_drop(&r.drain);
-    return found == -ENOENT ? 0 : found;
+    *state = found == 0 ? folders_each(&r, look) : 0;
+    replay_deinit(&r);
+    return found == -ENOENT ? 0 : found != 0 ? found : MIN(*state, 0);
+}
+
+static int visit_none(void *arg, const struct journal_entry *entry)
+{
+    (void)arg, (void)entry;
+    return 0;
+}
+
+/* A node that stops or starts removes the marks, but the journal before them. So files that are
+ * missing must still be missed after another look. */
+int journal_each_lacking(const struct fs *fs, const char *dir, journal_visit *each, void *arg)
+{
+    int state, found = compare(fs, dir, each, arg, &state);
+    if (found == 0 && state == RESTORING_LACKS_FILES)
+        found = compare(fs, dir, visit_none, NULL, &state);
+    return found == 0 && state == RESTORING_LACKS_FILES ? -ESTALE : found;
 }

@@ -264,9 +264,10 @@ struct log_flush {
     int64_t start_offset;
     int64_t lives;   /* log->lives when the flush began */
     int start_error; /* 0 or -errno of storing the log start */
-    /* Not 0: a journal entry with this mark may take the place of log_flush_sync(). It has the
-     * bytes [position, end_position) of the only segment. */
+    /* Not 0: the journal may take the place of log_flush_sync() (log_offer_flush()). Without
+     * `changes`, it takes the bytes [position, end_position) of the only segment. */
     int64_t mark;
+    struct log_changes *changes;
     int64_t position, end_position; /* in the last of the segments */
     int helpers; /* the caller may set it: log_flush_sync() starts at most so many threads */
 };

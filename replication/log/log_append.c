@@ -128,7 +128,11 @@ int log_store_lowered_start(struct log *log)
     if (!log->start_lowered)
         return 0;
     log_begin_life(log); /* a running flush may be storing the start, too */
-    int err = log_store_start(log, log->start_offset, log->lives);
+    int err = log_cutting_begin(log);
+    if (err == 0)
+        err = log_store_start(log, log->start_offset, log->lives);
+    if (err == 0)
+        log_cutting_end(log);
     log->start_lowered = err != 0;
     return err;
 }

@@ -60,6 +60,7 @@ static int put_note(struct log *log, const char *name, bool *exists)
     int err = fs_put_text(log->fs, path, "0\n");
     *exists = err == 0;
     atomic_store(&log_active(log)->named, false); /* the next flush syncs the folder */
+    log->folder_changes++;
     return err;
 }
 

@@ -7,22 +7,29 @@
  * are closed after it. A truncation syncs everything that it leaves. A flush that began before the
  * truncation has no effect.
  *
- * An entry in the journal may take the place of log_flush_sync() (log_journal.h).
+ * Entries in the journal may take the place of log_flush_sync() (log_journal.h).
  *
  * The same flush stores a raised log start. If that is not possible now, the flushed records count
  * all the same.
  */
 #include <errno.h>
+#include <stdlib.h>
 
 #include "proto/base/mutant.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_journal.h"
+#include "replication/log/segments/owed.h"
 
 void log_flush_drop(struct log_flush *flush)
 {
     for (int i = 0; i < flush->segments_count; i++)
         segment_unpin(flush->segments[i]);
     flush->segments_count = 0;
+    if (flush->changes == NULL)
+        return;
+    buffer_deinit(&flush->changes->layout);
+    free(flush->changes);
+    flush->changes = NULL;
 }
 
 bool log_flush_is_due(const struct log *log, int64_t waited_ms)
@@ -69,10 +76,6 @@ bool log_flush_begin(struct log *log, struct log_flush *flush)
         flush->position = seg->flushed_size;
         flush->end_position = seg->size;
     }
-    if (flush->segments_count == 1 && log_may_journal(log)) {
-        flush->mark = log->journal_mark;
-        log_active(log)->journaled = true;
-    }
     flush->first = log->fresh;
     flush->epochs_put = log->epochs_put;
     flush->epochs = log->epochs_put > log->epochs_synced;
@@ -117,7 +120,10 @@ int64_t log_tell_recovery_point(struct log *log)
 {
     (void)!held_write(log_active(log)); /* a backup compares the files with the checkpoint */
     log->truncation_told = true;
-    return MIN(log->flushed_end_offset, log_end_offset(log));
+    /* A start trusts the indexes of the segments before the one that ends at or after it. */
+    struct segment *const *owing;
+    bool owes = log_owing_segments(log, &owing) > 0;
+    return MIN(log->flushed_end_offset, owes ? owing[0]->end_offset : log_end_offset(log));
 }
 
 void log_recovery_point_stored(struct log *log)
@@ -139,12 +145,29 @@ static enum error_code end_start(struct log *log, const struct log_flush *flush)
     return ERR_NONE;
 }
 
+/* What the journal has needs no other flush. And what a flush has synced is not owed, although the
+ * journal may have been offered it before. */
+static void end_files(struct log *log, const struct log_flush *flush)
+{
+    for (int i = 0; i < flush->segments_count; i++) {
+        struct segment *seg = flush->segments[i];
+        if (flush->mark != 0 && flush->changes->of[i].is_closed)
+            atomic_store(&seg->indexed, true);
+        else if (flush->mark == 0 && atomic_load(&seg->indexed))
+            owed_forget(seg, OWED_INDEXES);
+    }
+    if (flush->mark != 0)
+        log->folder_told = flush->changes->count;
+}
+
 enum error_code log_flush_end(struct log *log, struct log_flush *flush, int sync_error)
 {
     bool cut = flush->truncations != log->truncations;
     /* The sync may have marked a segment as indexed after the truncation changed its indexes. */
     for (int i = 0; cut && i < flush->segments_count; i++)
         atomic_store(&((struct segment *)flush->segments[i])->indexed, false);
+    if (!cut && sync_error == 0 && (flush->mark == 0 || flush->changes != NULL))
+        end_files(log, flush);
     if (!cut && sync_error == 0 && flush->segments_count > 0)
         ((struct segment *)flush->segments[flush->segments_count - 1])->flushed_size =
             flush->end_position;

@@ -29,6 +29,7 @@ struct log_recovery {
     bool has_indexes;       /* it had any file named *index */
     bool has_epochs;        /* it had LOG_EPOCHS_FILE */
     bool reindexed;         /* indexes were damaged or missing */
+    bool was_cutting;       /* it had LOG_CUTTING_FILE */
     int64_t epochs_doubted; /* the first segment that contradicts the epochs */
     int64_t epochs_from;    /* the epochs from this offset on are rebuilt */
     int64_t txns_from;      /* transaction indexes from this offset on are rebuilt */
@@ -56,7 +57,11 @@ struct log {
     int64_t lives; /* rises when older starts must not be stored; written under both locks */
     int64_t flushed_end_offset;
     int64_t journal_mark;          /* log_journal.h; 0: none */
+    int64_t left_mark;             /* the successor of its last mark; 0: none */
     bool leaves_journal;           /* the mark is being removed, and must not be used */
+    int64_t folder_changes;        /* how often it got a mark or a note, */
+    int64_t folder_told;           /* and which of these changes the journal has */
+    int64_t owed_from;             /* no segment below this offset owes its indexes (owed.h) */
     struct compaction *compaction; /* the running compaction; a truncation sets it to NULL */
     bool uncleanable;              /* compaction found damage, and is not tried again */
     int64_t cleaned_offset;        /* everything below it was compacted */
@@ -122,6 +127,12 @@ int log_settle(struct log *log) MUST_CHECK;
 void log_note_flushed(struct log *log, int64_t offset);
 /* Returns the index of the first segment that has something which is not durable. */
 size_t log_first_unsynced(const struct log *log);
+/* Renames a mark to its successor, durably. 0 or -errno. */
+int log_replace_mark(struct log *log, int64_t mark) MUST_CHECK;
+/* These enclose a change that takes something from the folder. If the process dies between them,
+ * the next one cannot leave the syncs to the journal, which only adds. 0 or -errno. */
+int log_cutting_begin(struct log *log) MUST_CHECK;
+void log_cutting_end(struct log *log);
 /* Makes a segment durable. The lock is held. */
 int log_sync_segment(struct segment *seg) MUST_CHECK;
 

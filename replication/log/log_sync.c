@@ -100,8 +100,10 @@ static int sync_files(const struct log *log, const struct log_flush *flush)
     for (int i = 0; i < flush->segments_count; i++) {
         struct segment *seg = flush->segments[i];
         /* If it is sealed later, its last batches may need another flush. */
-        add(&all, BATCHES, atomic_load(&seg->sealed) ? TXNS : BATCHES, seg);
-        if (!atomic_load(&seg->named))
+        bool sealed = atomic_load(&seg->sealed);
+        add(&all, BATCHES, sealed ? TXNS : BATCHES, seg);
+        /* The next segment may come through the journal, and the indexes need their names. */
+        if (!atomic_load(&seg->named) || (sealed && i + 1 == flush->segments_count))
             add(&all, FOLDER, FOLDER, seg);
     }
     if (flush->first)
@@ -116,6 +118,7 @@ static int sync_files(const struct log *log, const struct log_flush *flush)
 int log_flush_sync(struct log *log, struct log_flush *flush)
 {
     int err = sync_files(log, flush);
+    flush->mark = 0;
     if (err == 0 && flush->start)
         flush->start_error = log_store_start(log, flush->start_offset, flush->lives);
     return err;

@@ -21,6 +21,20 @@ static int note_truncation(struct log *log, int64_t offset)
     return err;
 }
 
+int log_cutting_begin(struct log *log)
+{
+    char path[FS_PATH_MAX];
+    log_path(log, LOG_CUTTING_FILE, path);
+    return fs_put_text(log->fs, path, ""); /* without bytes, it also fits on a full disk */
+}
+
+void log_cutting_end(struct log *log)
+{
+    char path[FS_PATH_MAX];
+    log_path(log, LOG_CUTTING_FILE, path);
+    (void)log->fs->remove(log->fs->arg, path); /* a file that stays only costs two syncs */
+}
+
 static int remove_last(struct log *log)
 {
     struct segment *seg = log_active(log);
@@ -89,6 +103,8 @@ enum error_code log_truncate(struct log *log, int64_t offset, int64_t now_ms)
             err = log_leave_journal(log);
         if (err == 0)
             err = note_truncation(log, offset);
+        if (err == 0)
+            err = log_cutting_begin(log);
         if (err != 0)
             return log_disk_error(log, "note truncation", err);
         log->truncations++;
@@ -101,6 +117,7 @@ enum error_code log_truncate(struct log *log, int64_t offset, int64_t now_ms)
             err = sync_all(log);
         if (err != 0)
             return log_half_done(log, "truncate", err);
+        log_cutting_end(log);
         log_note_flushed(log, log_end_offset(log));
         lower_start(log);
         log->cleaned_offset = MIN(log->cleaned_offset, log_end_offset(log));
@@ -127,6 +144,8 @@ enum error_code log_truncate_fully(struct log *log, int64_t offset)
     log->checkpoint_bound = MAX(log->checkpoint_bound, offset);
     if (err == 0)
         err = note_truncation(log, 0);
+    if (err == 0)
+        err = log_cutting_begin(log);
     /* The epochs are cleared first. Otherwise, after a crash, those of removed records would stay,
      * because recovery only adds the epochs that it finds. */
     if (err == 0)
@@ -156,7 +175,10 @@ enum error_code log_truncate_fully(struct log *log, int64_t offset)
         err = log_store_start(log, offset, log->lives);
     if (err == 0)
         err = sync_all(log);
-    return err == 0 ? ERR_NONE : log_half_done(log, "start over", err);
+    if (err != 0)
+        return log_half_done(log, "start over", err);
+    log_cutting_end(log);
+    return ERR_NONE;
 }
 
 enum error_code log_raise_start(struct log *log, int64_t offset)

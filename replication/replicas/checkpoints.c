@@ -29,12 +29,14 @@
 #include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_owner.h"
 #include "replication/replicas/replicas_internal.h"
+#include "replication/replicas/writer.h"
 
 #define CHECKPOINT_BYTES_MAX (64u << 20)
 #define CLEAN_MARKER         ".kafka_cleanshutdown"
 #define LINE_OF_LOG          " log"
 #define MARKER_EPOCH         "\"brokerEpoch\":"
 #define MARKER_INCARNATION   "\"incarnation\":\"" /* Millrace's own key; Apache Kafka ignores it */
+#define MARKER_JOURNAL       ",\"journal\":true"  /* another one: the folder had a journal */
 
 static const char *const NAMES[CHECKPOINT_FILES_COUNT] = {
     [CHECKPOINT_RECOVERY_POINTS] = "recovery-point-offset-checkpoint",
@@ -159,6 +161,7 @@ int checkpoints_read(struct replicas *rs, struct log_dir *dir)
     dir->clean = err == 0;
     dir->clean_epoch = dir->clean ? marker_epoch(text) : -1;
     marker_incarnation(dir->clean ? text : "", dir->closed_by);
+    dir->had_journal = dir->clean && strstr(text, MARKER_JOURNAL) != NULL;
     free(text);
     if (!dir->clean)
         return err == -ENOENT ? 0 : err;
@@ -407,14 +410,15 @@ void checkpoints_mark_clean(struct replicas *rs)
 {
     char text[128], incarnation[UUID_TEXT_SIZE];
     uuid_to_text(rs->options.incarnation, incarnation);
-    snprintf(text, sizeof(text),
-             "{\"version\":0," MARKER_EPOCH "%" PRId64 "," MARKER_INCARNATION "%s\"}\n",
-             atomic_load(&rs->broker_epoch), incarnation);
     for (int i = 0; i < rs->dirs_count; i++) {
         char path[FS_PATH_MAX];
         marker_path(&rs->dirs[i], path);
         if (rs->dirs[i].failed)
             continue;
+        snprintf(text, sizeof(text),
+                 "{\"version\":0," MARKER_EPOCH "%" PRId64 "," MARKER_INCARNATION "%s\"%s}\n",
+                 atomic_load(&rs->broker_epoch), incarnation,
+                 writer_had_journal(rs->dirs[i].writer) ? MARKER_JOURNAL : "");
         int rc = fs_write_text(rs->fs, path, text);
         if (rc < 0)
             LOG_WARN("could not write the clean-shutdown marker", "file=%s error=\"%s\"", path,

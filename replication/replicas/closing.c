@@ -8,6 +8,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "replication/log/log_journal.h"
 #include "replication/replicas/replicas_internal.h"
 #include "replication/replicas/writer.h"
 
@@ -18,6 +19,7 @@
 struct closing {
     VEC(struct replica *) replicas; /* the table has their references */
     int64_t deadline_ms;
+    bool has_journal; /* one could not be emptied */
     /* Returns whether it succeeded. The replica's lock is held. */
     bool (*step)(struct closing *c, struct replica_entry *e);
     atomic_size_t next;
@@ -39,6 +41,8 @@ static bool flush_step(struct closing *c, struct replica_entry *e)
 static bool checkpoint_step(struct closing *c, struct replica_entry *e)
 {
     struct log *log = partition_log(e->base.partition);
+    if (!c->has_journal && !atomic_load(&replica_log_dir(e)->failed))
+        log_forget_journal(log);
     if (e->as_closed)
         return true;
     if (log_flushed_end_offset(log) < log_end_offset(log))
@@ -90,13 +94,12 @@ bool closing_run(struct replicas *rs)
     replicas_each(rs, take, &c);
     step_all(&c, flush_step);
     FOR_EACH (dir, rs->dirs, rs->dirs_count)
-        if (!writer_close(dir->writer))
-            atomic_fetch_add(&c.failed, 1);
+        c.has_journal |= !writer_close(dir->writer);
     step_all(&c, checkpoint_step);
     if (atomic_load(&c.late) > 0)
         LOG_WARN("there is no time to close all logs cleanly",
                  "left=%d of=%zu next=\"their records are on disk, the next start recovers them\"",
                  atomic_load(&c.late), c.replicas.count);
     vec_deinit(&c.replicas);
-    return atomic_load(&c.failed) == 0;
+    return atomic_load(&c.failed) == 0 && !c.has_journal;
 }

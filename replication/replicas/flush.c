@@ -172,9 +172,9 @@ struct log *flush_begin(struct replica_entry *e, struct log_flush *flush, bool s
     /* The log stays open during the flush. A replica goes offline only after it, and a removed one
      * keeps its log until the last reference is gone. */
     struct log *log = p != NULL ? partition_log(p) : NULL;
-    if (log != NULL && !log_may_journal(log))
-        writer_prepare(replica_log_dir(e)->writer, log);
     bool any = log != NULL && (!syncs || flush_write_held(e)) && log_flush_begin(log, flush);
+    if (any && !syncs)
+        writer_offer(replica_log_dir(e)->writer, log, flush);
     if (!any) {
         /* Another thread (a clean stop) has flushed the log already. A follower's fetcher may still
          * wait for the callback. */

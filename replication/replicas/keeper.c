@@ -1,9 +1,14 @@
 /* The periodic work that waits for the disk of one log folder: checkpoints, retention, and the
  * checks of the folder. The background thread asks for it, and a thread of the folder does it. */
+#include "proto/base/clock.h"
+#include "replication/log/log_journal.h"
 #include "replication/log/log_owner.h"
+#include "replication/log/segments/owed.h"
 #include "replication/partition/partition_retention.h"
 #include "replication/replicas/replicas_internal.h"
 #include "replication/replicas/writer.h"
+
+#define INDEXES_MS 1000 /* a checkpoint waits so long for indexes; the drain syncs the others */
 
 struct pass {
     struct log_dir *dir;
@@ -50,9 +55,36 @@ static void pass_run(struct log_dir *dir, void (*step)(struct replica_entry *e, 
     replicas_each_in(dir, visit, &(struct pass){dir, replicas_age(dir->owner), step});
 }
 
+static void note_owing(void *arg, struct replica_entry *e)
+{
+    struct drain *owing = arg;
+    if (e->base.partition == NULL)
+        return;
+    struct segment *const *first;
+    size_t count = log_owing_segments(partition_log(e->base.partition), &first);
+    FOR_EACH (seg, first, (ptrdiff_t)count) {
+        segment_ref(*seg);
+        vec_push(&owing->segments, (struct drained){.seg = *seg});
+    }
+}
+
+/* Syncs the indexes that flushes have left to the journal, so that the recovery points can pass
+ * them. The drain meets an error that stays. */
+static bool write_indexed(struct log_dir *dir)
+{
+    struct drain owing = {0};
+    int64_t until_ms = clock_monotonic_ms() + INDEXES_MS;
+    replicas_each_in(dir, note_owing, &owing);
+    FOR_EACH (s, owing.segments.items, (ptrdiff_t)owing.segments.count)
+        if (clock_monotonic_ms() < until_ms)
+            (void)!owed_pay(s->seg);
+    drain_drop(&owing);
+    return checkpoints_write_in(dir);
+}
+
 static void checkpoint(struct log_dir *dir)
 {
-    if (atomic_exchange(&dir->changed, false) && !checkpoints_write_in(dir))
+    if (atomic_exchange(&dir->changed, false) && !write_indexed(dir))
         atomic_store(&dir->changed, true);
     int err = dir->checkpoints_error;
     /* A full disk needs the room first. */

@@ -517,6 +517,7 @@ static int dir_replay(struct replicas *rs, int index)
 {
     struct log_dir *dir = &rs->dirs[index];
     struct journal_place place = writer_place(dir);
+    dir->had_journal |= dir->journal_id != 0;
     int rc = journal_replay(&place, dir->journal_id);
     if (fs_is_full(rc) && reserve_help(rs, index))
         rc = journal_replay(&place, dir->journal_id);

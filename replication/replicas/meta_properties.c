@@ -23,6 +23,7 @@
 #include "proto/base/rng.h"
 #include "proto/base/text_checksum.h"
 #include "replication/replicas/replicas_internal.h"
+#include "replication/replicas/writer.h"
 
 #define FILE_NAME      "meta.properties"
 #define FILE_BYTES_MAX 65536
@@ -211,5 +212,6 @@ void replicas_note_cluster(struct replicas *rs, struct slice cluster_id)
         }
         free(text);
         mutex_unlock(&rs->dirs[i].meta_lock);
+        writer_resume(rs->dirs[i].writer);
     }
 }

@@ -10,6 +10,7 @@
 #include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_doubt.h"
 #include "replication/log/log_owner.h"
+#include "replication/log/segments/owed.h"
 #include "replication/partition/partition_tier.h"
 #include "replication/replicas/replicas_internal.h"
 #include "replication/replicas/shelf.h"
@@ -141,8 +142,8 @@ static int sync_closed(struct replica_entry *e)
 {
     int err = 0;
     for (size_t i = 0; i < e->unsynced.count && err == 0; i++)
-        err = segment_settle(e->unsynced.items[i]);
-    if (replica_is_damaged(e) || !fs_is_full(err))
+        err = owed_settle(e->unsynced.items[i]);
+    if (replica_is_damaged(e) || !fs_error_passes(err))
         replica_drop_unsynced(e);
     return err;
 }
@@ -252,7 +253,7 @@ static enum error_code open_again(struct replica_entry *e, const struct partitio
     int rc = sync_closed(e), denials = dir->disk.denials;
     if (rc != 0) {
         e->disk_error = rc;
-        if (!fs_is_full(rc))
+        if (!fs_error_passes(rc))
             replica_enter(e, REPLICA_FAILED);
         return ERR_KAFKA_STORAGE_ERROR;
     }

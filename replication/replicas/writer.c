@@ -15,7 +15,8 @@
 
 #define DISK_SHARE 16   /* the journal takes at most this part of the free space */
 #define UNITS_MIN  256  /* a smaller one is not begun */
-#define RETRY_MS   1000 /* after a drain that found the disk full */
+#define RETRY_MS   1000 /* after a drain that met a shortage */
+#define FILE_SYNCS 5    /* of a flush with new files (log_sync.c) */
 #define IDLE_MS    3600000
 
 struct taken {
@@ -35,7 +36,8 @@ struct writer {
     struct list queue;
     struct ring_demand demand;
     struct costs costs;
-    bool started, demanded, stopping;
+    bool started, stopping;
+    bool demanded; /* the journal is being opened, and flushes wait for it */
     pthread_t thread;
 
     /* Only for the thread. */
@@ -75,10 +77,25 @@ static void wake(void *rest)
 
 /* --- Flushes --- */
 
-static bool pays(const struct writer *w, int64_t bytes)
+/* With new files, the journal saves more syncs than one. */
+static bool pays(const struct writer *w, const struct log *log)
 {
-    return w->dir->owner->options.journal.bytes > 0 &&
-           costs_favour_journal(w->costs.sync_us, bytes);
+    int64_t bytes = log_unflushed_bytes(log);
+    if (w->dir->owner->options.journal.bytes == 0 || !log_may_journal(log))
+        return false;
+    return costs_favour_journal(w->costs.sync_us, bytes) ||
+           (bytes <= COSTS_BYTES_MAX && log_has_new_files(log) &&
+            costs_favour_journal(w->costs.sync_us, bytes / FILE_SYNCS));
+}
+
+void writer_offer(struct writer *w, struct log *log, struct log_flush *flush)
+{
+    /* More may have been appended since it was queued. */
+    if (w->journal == NULL || !pays(w, log))
+        return;
+    if (!log_has_mark(log))
+        log_join_journal(log, journal_new_mark(w->journal));
+    log_offer_flush(log, flush);
 }
 
 static void commit(struct writer *w)
@@ -114,15 +131,14 @@ static void add(struct writer *w, struct replica_entry *e)
         replica_unref(&e->base);
         return;
     }
-    /* More may have been appended since it was queued. */
-    bool wanted = t.flush.mark != 0 && pays(w, t.flush.end_position - t.flush.position);
-    if (wanted && (journal_add(w->journal, &t.flush) || MUTANT(MUTANT_REFUSED_FLUSH_COUNTS))) {
+    if (t.flush.mark != 0 &&
+        (journal_add(w->journal, &t.flush) || MUTANT(MUTANT_REFUSED_FLUSH_COUNTS))) {
         vec_push(&w->taken, t);
     } else {
         flush_pass_on(e, &t.flush);
         replica_unref(&e->base);
     }
-    if (journal_commit_is_due(w->journal))
+    if (w->journal != NULL && journal_commit_is_due(w->journal))
         commit(w);
 }
 
@@ -143,8 +159,10 @@ static void drain_end(struct writer *w)
 {
     w->draining = false;
     int err = journal_drain_end(w->journal, &w->drain);
-    if (fs_is_full(err)) {
+    atomic_store(&w->dir->changed, true); /* recovery points may have waited for it */
+    if (fs_is_full(err))
         reserve_give(w->dir->owner, (int)(w->dir - w->dir->owner->dirs));
+    if (fs_error_passes(err)) {
         w->retry_ms = clock_monotonic_ms() + RETRY_MS;
         writer_hurry(w);
     } else if (err != 0) {
@@ -248,11 +266,15 @@ static void writer_run(void *arg)
         mutex_lock(&w->lock);
         list_splice(&waiting, &w->queue);
         bool demanded = w->demanded;
-        w->demanded = false;
         stopping = w->stopping;
         mutex_unlock(&w->lock);
-        if (demanded && w->journal == NULL)
+        if (demanded) { /* there is no journal yet */
             open_journal(w);
+            mutex_lock(&w->lock);
+            w->demanded = false;
+            list_splice(&waiting, &w->queue);
+            mutex_unlock(&w->lock);
+        }
         int64_t began_us = clock_monotonic_us();
         bool any = !list_is_empty(&waiting);
         while ((link = list_pop_front(&waiting)) != NULL) {
@@ -276,18 +298,32 @@ static void writer_run(void *arg)
 
 /* --- For other threads --- */
 
-static bool is_open(const struct writer *w) HOLDS(w->lock)
+static void demand(struct writer *w) HOLDS(w->lock)
 {
-    return w->journal != NULL && !w->stopping && !journal_is_broken(w->journal);
+    w->started = w->started || thread_start(&w->thread, &FLUSH, "journal", writer_run, w) == 0;
+    w->demanded = w->started;
+    rest_cut(&w->rest);
+}
+
+static bool takes_flush(struct writer *w, const struct log *log) HOLDS(w->lock)
+{
+    if (w->stopping || w->journal != NULL)
+        return !w->stopping && !journal_is_broken(w->journal);
+    w->demand.waiting += log_has_new_files(log) ? FILE_SYNCS : 1;
+    if (!w->demanded &&
+        ring_is_demanded(&w->demand, costs_weight(w->costs.sync_us),
+                         w->dir->owner->options.journal.after_flushes, clock_monotonic_ms()))
+        demand(w);
+    return w->demanded;
 }
 
 bool writer_take(struct writer *w, struct replica_entry *e)
 {
     const struct log *log = partition_log(e->base.partition);
-    if (!log_may_journal(log) || !pays(w, log_unflushed_bytes(log)))
+    if (!pays(w, log))
         return false;
     mutex_lock(&w->lock);
-    bool taken = is_open(w), first = list_is_empty(&w->queue);
+    bool taken = takes_flush(w, log), first = list_is_empty(&w->queue);
     if (taken)
         list_push_back(&w->queue, &e->flush_link);
     mutex_unlock(&w->lock);
@@ -296,28 +332,21 @@ bool writer_take(struct writer *w, struct replica_entry *e)
     return taken;
 }
 
-static void demand(struct writer *w) HOLDS(w->lock)
+void writer_resume(struct writer *w)
 {
-    int32_t wanted = w->dir->owner->options.journal.after_flushes;
-    if (w->stopping ||
-        !ring_is_demanded(&w->demand, costs_weight(w->costs.sync_us), wanted, clock_monotonic_ms()))
-        return;
-    w->demanded = true;
-    w->started = w->started || thread_start(&w->thread, &FLUSH, "journal", writer_run, w) == 0;
-    rest_cut(&w->rest);
+    mutex_lock(&w->lock);
+    if (w->dir->had_journal && w->dir->owner->options.journal.bytes > 0 && w->journal == NULL &&
+        !w->stopping)
+        demand(w);
+    mutex_unlock(&w->lock);
 }
 
-void writer_prepare(struct writer *w, struct log *log)
+bool writer_had_journal(struct writer *w)
 {
-    if (!pays(w, log_unflushed_bytes(log)))
-        return;
     mutex_lock(&w->lock);
-    if (w->journal == NULL)
-        demand(w);
-    int64_t mark = is_open(w) ? journal_new_mark(w->journal) : 0;
+    bool had = w->dir->had_journal || w->journal != NULL;
     mutex_unlock(&w->lock);
-    if (mark != 0)
-        log_join_journal(log, mark);
+    return had;
 }
 
 int writer_sync_segments(struct writer *w, struct log *log, struct log_flush *flush)
@@ -333,6 +362,7 @@ int writer_sync_segments(struct writer *w, struct log *log, struct log_flush *fl
     mutex_lock(&w->lock);
     costs_sync_ended(&w->costs, now_us, plain ? flush->end_position - flush->position : 0,
                      quickest_us);
+    w->demand.waiting = 0;
     mutex_unlock(&w->lock);
     return err;
 }

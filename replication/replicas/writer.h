@@ -2,7 +2,7 @@
  * The thread that writes the journal of a log folder. It takes all flushes that wait, and makes
  * them durable with one sync. What it cannot take goes to the flush threads.
  *
- * Neither the thread nor the file exists before the folder is busy with small flushes.
+ * Neither the thread nor the file exists before the folder has once been busy with small flushes.
  */
 #pragma once
 
@@ -24,12 +24,18 @@ void writer_stop(struct writer *w);
 bool writer_close(struct writer *w) MUST_CHECK;
 void writer_free(struct writer *w);
 
-/* Takes a flush with the caller's reference to the replica, if the journal pays for it. The
- * replica's lock is held. */
+/* Begins the journal if the folder had one. Call it when the folder is known to be this
+ * cluster's. */
+void writer_resume(struct writer *w);
+/* Whether the folder has or had one. */
+bool writer_had_journal(struct writer *w);
+
+/* Takes a flush with the caller's reference to the replica, if the journal pays for it. This may
+ * begin the journal. The replica's lock is held. */
 bool writer_take(struct writer *w, struct replica_entry *e) MUST_CHECK;
-/* A flush thread is about to flush the log. This may start the journal, and gives the log a mark.
- * The replica's lock is held. */
-void writer_prepare(struct writer *w, struct log *log);
+/* Prepares such a flush for the journal when it has begun, on the writer's thread. The replica's
+ * lock is held. */
+void writer_offer(struct writer *w, struct log *log, struct log_flush *flush);
 /* log_flush_sync() for a flush thread. It also measures what that costs (costs.h). */
 int writer_sync_segments(struct writer *w, struct log *log, struct log_flush *flush) MUST_CHECK;
 /* Asks for a drain, because the journal keeps the files of deleted segments open. Any thread. */

@@ -25,7 +25,7 @@ static void begin(struct sim *s, struct node *node)
         free(j);
 }
 
-void journaling_prepare(struct sim *s, struct replica *r)
+void journaling_offer(struct sim *s, struct replica *r, struct log_flush *flush)
 {
     struct node *node = &s->nodes[r->node];
     struct log *log = partition_log(r->partition);
@@ -34,8 +34,10 @@ void journaling_prepare(struct sim *s, struct replica *r)
         return;
     if (node->journaling == NULL)
         begin(s, node);
-    if (node->journaling != NULL && !journal_is_broken(node->journaling->journal))
-        log_join_journal(log, journal_new_mark(node->journaling->journal));
+    if (node->journaling == NULL || journal_is_broken(node->journaling->journal))
+        return;
+    log_join_journal(log, journal_new_mark(node->journaling->journal));
+    log_offer_flush(log, flush);
 }
 
 int journaling_sync(struct sim *s, struct replica *r, struct log_flush *flush)

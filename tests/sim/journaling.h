@@ -6,8 +6,8 @@
 
 #include "tests/sim/sim.h"
 
-/* Call this before log_flush_begin(). */
-void journaling_prepare(struct sim *s, struct replica *r);
+/* Call this after log_flush_begin(). */
+void journaling_offer(struct sim *s, struct replica *r, struct log_flush *flush);
 /* Makes a flush durable, in the journal if it can. 0 or -errno, as log_flush_sync(). */
 int journaling_sync(struct sim *s, struct replica *r, struct log_flush *flush);
 /* Begins or ends a drain. */

@@ -41,12 +41,12 @@ static void flush_start(struct sim *s, struct replica *r)
     bool ends = node->stopping && s->now_ms >= node->stop_by_ms; /* a stop flushes everything */
     if (r->flushing || ends)
         return;
-    journaling_prepare(s, r);
     struct message *m = message_new(MSG_FLUSH, r->node, r->node);
     if (!log_flush_begin(partition_log(r->partition), &m->flush)) {
         message_free(m);
         return;
     }
+    journaling_offer(s, r, &m->flush);
     r->flushing = true;
     m->index = r->index;
     m->incarnation = s->nodes[r->node].incarnation;

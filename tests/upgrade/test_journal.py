@@ -1,5 +1,4 @@
-"""A release without the journal must not open a folder that relies on one. The others replay it.
-"""
+"""No release opens a folder that relies on today's journal, and today's version replays theirs."""
 import time
 
 import pytest
@@ -14,6 +13,34 @@ def logs_of(cluster):
     return {path: path.read_bytes() for path in cluster.data(1).glob("orders-*/*")}
 
 
+def crash_under_load(cluster, topic):
+    with Load(cluster.bootstrap(), topic, PARTITIONS, rate=2000) as load:
+        until(lambda: len(list(cluster.data(1).glob("orders-*/*.journaled"))) == PARTITIONS, 60,
+              "a journal")
+        load.await_acks(time.monotonic())
+        load.finish()
+    cluster.kill(1)
+    return load
+
+
+@pytest.mark.parametrize("release", since(THIRD), ids=short)
+def test_a_journal_that_a_release_left_in_a_crash_is_replayed(make_cluster, release):
+    cluster = make_cluster(0, log_journal_after_flushes=0)
+    cluster.run("up", 1, env={"MILLRACE": server(release)})
+    topic = cluster.create_topic("orders", PARTITIONS, replicas=1)
+    load = crash_under_load(cluster, topic)
+    journal = (cluster.data(1) / ".millrace-journal").read_bytes()
+    lost = 0
+    for segment in cluster.data(1).glob("orders-*/*.log"):  # as a power cut would
+        data = segment.read_bytes()
+        if data[-60:] in journal:
+            segment.write_bytes(data[:-60])
+            lost += 1
+    assert lost
+    cluster.start(1)
+    check_history(load.acks, read_all(cluster.bootstrap(), topic, PARTITIONS))
+
+
 @pytest.mark.parametrize("release", RELEASES, ids=short)
 def test_going_back_after_a_crash_loses_nothing(make_cluster, release):
     before = {"MILLRACE": server(release)}
@@ -22,19 +49,14 @@ def test_going_back_after_a_crash_loses_nothing(make_cluster, release):
     topic = cluster.create_topic("orders", PARTITIONS, replicas=1)
     cluster.stop(1)
     cluster.start(1)
-    with Load(cluster.bootstrap(), topic, PARTITIONS, rate=2000) as load:
-        until(lambda: len(list(cluster.data(1).glob("orders-*/*.journaled"))) == PARTITIONS, 60,
-              "a journal")
-        load.await_acks(time.monotonic())
-        load.finish()
-    cluster.kill(1)
-    if release not in since(THIRD):
-        logs = logs_of(cluster)
-        with pytest.raises(ScriptFailed):
-            cluster.start(1, env=before)
-        assert "start the newer version, and stop it cleanly" in cluster.log(1)
-        assert logs_of(cluster) == logs
-        cluster.start(1)
-        cluster.stop(1)
+    load = crash_under_load(cluster, topic)
+    logs = logs_of(cluster)
+    with pytest.raises(ScriptFailed):
+        cluster.start(1, env=before)
+    assert ("a journal is from a later version" if release in since(THIRD)
+            else "start the newer version, and stop it cleanly") in cluster.log(1)
+    assert logs_of(cluster) == logs
+    cluster.start(1)
+    cluster.stop(1)
     cluster.start(1, env=before)
     check_history(load.acks, read_all(cluster.bootstrap(), topic, PARTITIONS))

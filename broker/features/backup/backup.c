@@ -69,7 +69,7 @@ static int read_journals(struct backup *b)
     for (size_t i = 0; i < b->sources.count; i++) {
         const char *dir = b->places.log_dirs.items[i];
         int err = access(dir, R_OK) == 0 ? live_dir_read_journal(b->sources.items[i], &fs_real) : 0;
-        if (err == -EFBIG) {
+        if (err == -EFBIG || err == -ESTALE) {
             fprintf(stderr,
                     "millrace: too many records of %s are only in its journal, as after a power "
                     "cut; start the node first\n",

@@ -15,6 +15,8 @@
 /* The batches' epochs do not ascend, for example because the folder is from another cluster. So
  * they are not compared with LOG_EPOCHS_FILE. */
 #define LOG_MIXED_EPOCHS_FILE "mixed-epochs"
+/* Something is being taken from the folder, and that is not synced yet. */
+#define LOG_CUTTING_FILE "cutting.tmp"
 /* The log may have lost acknowledged records (log_doubt.h). */
 #define LOG_LOSS_FILE "may-lack-records"
 

@@ -6,8 +6,8 @@
  *                  every header, checksums from the recovery point on, indexes built anew
  *
  * Only truncations are synced. After an unclean stop, the log counts as flushed up to its recovery
- * point. Its first flush syncs the rest, including the folder, before any more records count. So a
- * start does not have to wait for the disk for each partition.
+ * point. Its first flush makes the rest durable, including the folder, before any more records
+ * count. So a start does not have to wait for the disk for each partition.
  *
  * At or above the recovery point, the log is cut at the first damage (log_cut.h). Below it, the log
  * is cut only if the caller asks for that, because those records were durable and may have been
@@ -52,12 +52,16 @@ static enum error_code open_error(struct log *log, const char *what, int err)
 
 /* --- The folder --- */
 
-/* The segments have all that a journal had for this log. At a start the journal is gone, too.
- * Later it may still have entries with this mark, which a crash must not bring back. */
-static int remove_mark(struct log *log, const char *path)
+/* The files have all that a journal had for this log. At a start the journal is gone, too. Later it
+ * may still have entries with this mark or an earlier one, which a crash must not bring back. */
+static int take_mark(struct log *log, const char *path, int64_t mark)
 {
-    int err = log->fs->remove(log->fs->arg, path);
-    return err != 0 || log->config.identified ? err : log->fs->sync_dir(log->fs->arg, log->dir);
+    if (log->config.identified)
+        return log->fs->remove(log->fs->arg, path);
+    if (file_name_ends_with(path, LOG_MARK_SUFFIX))
+        return log_replace_mark(log, mark);
+    log->left_mark = mark;
+    return log->fs->sync_dir(log->fs->arg, log->dir);
 }
 
 static int take_file(void *arg, const char *name)
@@ -66,11 +70,16 @@ static int take_file(void *arg, const char *name)
     char path[FS_PATH_MAX];
     int64_t offset;
     log_path(log, name, path);
+    if (strcmp(name, LOG_CUTTING_FILE) == 0) {
+        log->recovery.was_cutting = true;
+        return 0;
+    }
     if (file_name_ends_with(name, ".deleted") || file_name_ends_with(name, ".tmp") ||
         file_name_ends_with(name, ".cleaned"))
         return log->fs->remove(log->fs->arg, path);
-    if (file_name_ends_with(name, LOG_MARK_SUFFIX))
-        return remove_mark(log, path);
+    if (log_parse_name(name, LOG_MARK_SUFFIX, &offset) ||
+        log_parse_name(name, LOG_LEFT_SUFFIX, &offset))
+        return take_mark(log, path, offset);
     if (strcmp(name, LOG_PURGES_FILE) == 0)
         return log_purges_load(log);
     /* A start with many logs would spend much of its time on looking for missing files. */
@@ -484,6 +493,18 @@ static bool lost_its_end(const struct log *log, int64_t recovery_point, int64_t 
     return true;
 }
 
+/* Makes durable what an earlier process has taken from the folder, or this one from the snapshots.
+ * It must not come back beside newer records. */
+static int end_cutting(struct log *log)
+{
+    int err = log_sync_segment(log_active(log));
+    if (err == 0)
+        err = log->fs->sync_dir(log->fs->arg, log->dir);
+    if (err == 0)
+        log_cutting_end(log);
+    return err;
+}
+
 static enum error_code finish_open(struct log *log, bool clean, int64_t recovery_point,
                                    int64_t now_ms)
 {
@@ -501,8 +522,12 @@ static enum error_code finish_open(struct log *log, bool clean, int64_t recovery
     if (err == 0)
         err = recovery_settle_epochs(log);
     epochs_truncate_start(&log->epochs, log->start_offset);
+    size_t snapshots = log->snapshots.count;
+    bool cuts = snapshots > 0 && log->snapshots.items[snapshots - 1] > log_end_offset(log);
     if (err == 0)
         err = recover_producers(log, now_ms);
+    if (err == 0 && (cuts || log->recovery.was_cutting))
+        err = end_cutting(log);
     if (err != 0)
         return open_error(log, "recover", err);
     log->checkpoint_bound = MAX(log->flushed_end_offset, recovery_point);

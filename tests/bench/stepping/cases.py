@@ -8,6 +8,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
+import new_files
 from coordinated import Committer, Transactor
 from hardware import Hardware
 from raw import wire
@@ -33,7 +34,7 @@ class Figures:
 
 
 class Aim(NamedTuple):
-    figure: str  # p50, MB/s, or times: p50 divided by the usual one
+    figure: str  # p50, MB/s, written, or times: p50 divided by the usual one
     bound: float
 
 
@@ -166,6 +167,11 @@ def far_commits(run: Run) -> Figures:
     return run.measure(0.6, took)
 
 
+def changed_folders(change: str, run: Run) -> Figures:
+    run.begin()
+    return Figures(*percentiles([new_files.CHANGES[change](run.rig)]))
+
+
 class Case(NamedTuple):
     model: str
     what: str
@@ -211,6 +217,10 @@ CASES = {
                       functools.partial(coordinated, "transactions", False), Aim("p50", 20)),
     "txn-beside": Case("cloud", "the same beside those commits",
                        functools.partial(coordinated, "transactions", True), Aim("p50", 24)),
+    **{change: Case("cloud", "then one record for each of 300 partitions",
+                    functools.partial(changed_folders, change), Aim("p50", new_files.AIM_MS))
+       for change in new_files.CHANGES},
+    "light": steady_case("nvme", Load(12, 1.024), 35, 30, Aim("written", 4)),
     "disk-nvme": steady_case("nvme", Load(100, 100), 0.1, 0.15, NEAR_BEST),
     "disk-cloud": steady_case("cloud", Load(100, 100, linger_ms=200), 0.6, 0.6, NEAR_BEST),
     "disk-cloud16k": steady_case("cloud16k", Load(100, 100), 0.3, 0.3, NEAR_BEST),

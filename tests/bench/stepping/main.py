@@ -80,6 +80,8 @@ def carries(figures: Figures) -> bool:
 def verdict(aim: Aim, figures: Figures) -> str:
     if aim.figure == "MB/s":
         text, is_met = f"MB/s ≥ {aim.bound}", figures.mb_s >= aim.bound
+    elif aim.figure == "written":
+        text, is_met = f"written ≤ {aim.bound}", figures.written <= aim.bound
     elif aim.figure == "p50":
         text, is_met = f"p50 ≤ {aim.bound}", round(figures.p50, 1) <= aim.bound
     else:

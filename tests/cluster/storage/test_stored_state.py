@@ -60,4 +60,4 @@ def test_each_file_has_a_row_that_is_true_of_a_backup_and_a_deleted_topic(make_c
     queue.call("DeleteTopics", 4, topic_names=["jobs"], timeout_ms=30000)
     until(lambda: not list(cluster.data(1).glob("jobs-*")), what="the end of the topic's files")
     assert {row_of(file)[DELETED_TOPIC] for file in files
-            if file.startswith("jobs-0/") and not file.endswith(".journaled")} == {"deleted"}
+            if file.startswith("jobs-0/") and not file.endswith("journaled")} == {"deleted"}

@@ -273,7 +273,7 @@ static void source_open(struct source *s, int32_t index)
     s->replica = replicas_find(w.replicas, topic_id, index);
 }
 
-static void node_open(void)
+static void node_open(uint64_t seed)
 {
     static const char *const path = "data";
     struct replicas_options options = {.node_id = SELF,
@@ -286,6 +286,8 @@ static void node_open(void)
     options.flush_threads = 1 << below(7);
     options.open_files_max = 4 << below(5);
     options.journal.bytes = below(6) * 256 * UNIT;
+    if (seed % (2 * FAULTS) == FAULTS + FAULT_SYNC) /* the syncs of new files must fail, too */
+        options.journal.bytes = 0;
     options.journal.after_flushes = (int32_t)below(20);
     options.journal.holding_rate = below(3) * 50;
     w.sync_us = 100 << below(7);
@@ -304,7 +306,7 @@ static bool run(uint64_t seed, int64_t counters[COUNTERS_MAX], char failure[FAIL
     failure[0] = '\0';
     rng_init(&w.rng, seed);
     threads_begin(seed);
-    node_open();
+    node_open(seed);
     FOR_EACH (s, w.sources, PARTITIONS)
         CHECK(thread_start(&s->thread, &NET, "source", source_run, s) == 0);
     for (int i = 0; i < 3; i++) {

@@ -78,7 +78,8 @@ JOURNAL_TEST(a_replay_joins_the_entries_of_a_segment_and_tells_an_error)
     assert_int_equal(journal_replay(&place, 0), -ENOSPC);
     writes.error = writes.count = 0;
     assert_int_equal(journal_replay(&place, 0), 0);
-    assert_int_equal(writes.count, 3); /* the third one empties the journal */
+    /* Each log's batches, partition.metadata and epochs. The last one empties the journal. */
+    assert_int_equal(writes.count, 7);
     /* A start's own replay also takes back the folder's note that it relies on a journal. */
     assert_int_equal(fs_write_text(&fs_real, in_first("meta.properties"), without_note), 0);
     free(without_note);
@@ -174,7 +175,7 @@ JOURNAL_TEST(half_of_the_open_files_stay_free_of_it)
     for (int i = 0; i < 3; i++)
         acked(rs, leader(rs, 2));
     assert_int_equal(counts->of[JOURNAL_ENTRIES], entries);
-    assert_int_equal(counts->of[JOURNAL_REFUSALS], 2);
+    assert_int_equal(counts->of[JOURNAL_REFUSALS], 3);
     journaled(rs, leader(rs, 0));
     replicas_close(rs);
 }
@@ -430,7 +431,7 @@ JOURNAL_TEST(after_a_failed_sync_of_the_journal_the_segments_are_synced)
 static int64_t three_blocks(void)
 {
     struct replicas *rs = start();
-    append_bytes(rs, leader(rs, 1), 100);
+    append_bytes(rs, leader(rs, 1), 1100);
     journaled(rs, leader(rs, 0));
     journaled(rs, leader(rs, 0));
     int64_t end = journaled(rs, leader(rs, 0));
@@ -456,7 +457,8 @@ static void assert_doubted(int64_t end_offset)
     struct replicas *rs = start();
     assert_int_equal(report_of(rs, 0).condition, LOG_DOUBTFUL);
     assert_int_equal(report_of(rs, 0).end_offset, end_offset);
-    assert_whole(rs, 1, 100);
+    assert_int_equal(report_of(rs, 1).condition, LOG_DOUBTFUL); /* its mark may have been lost */
+    assert_int_equal(report_of(rs, 1).end_offset, 1100);
     replicas_close(rs);
 }
 
@@ -558,7 +560,7 @@ JOURNAL_TEST(a_missing_journal_is_reported)
     assert_doubted(end - 3);
 }
 
-/* The mark is there when a comparison begins, and goes once it was seen. */
+/* The mark is there when a comparison begins, and the log leaves once it was seen. */
 static int open_beside_a_node(void *arg, const char *path, enum fs_open_mode mode,
                               struct fs_file *file)
 {
@@ -567,8 +569,11 @@ static int open_beside_a_node(void *arg, const char *path, enum fs_open_mode mod
         assert_int_equal(fs_put_text(&fs_real, mark, ""), 0);
     int err = fs_real.open(arg, path, mode, file);
     if (err == 0 && strstr(path, LOG_MARK_SUFFIX) != NULL) {
+        char left[FS_PATH_MAX];
         snprintf(mark, sizeof(mark), "%s", path);
-        assert_int_equal(unlink(mark), 0);
+        snprintf(left, sizeof(left), "%s/t-0/%020lld" LOG_LEFT_SUFFIX, folders[0],
+                 atoll(strrchr(path, '/') + 1) + 1);
+        assert_int_equal(rename(mark, left), 0);
     }
     return err;
 }

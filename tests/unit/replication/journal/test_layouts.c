@@ -1,0 +1,268 @@
+/* New logs, segments and epochs that are durable only in the journal. */
+#include "replication/journal/replay.h"
+#include "tests/unit/replication/journal/journal_fixture.h"
+
+#define LOGS 20
+
+static atomic_int file_syncs, folder_syncs;
+
+static int counted_sync(void *arg, struct fs_file file)
+{
+    file_syncs++;
+    return disk_sync(arg, file);
+}
+
+static int counted_sync_dir(void *arg, const char *path)
+{
+    folder_syncs++;
+    return fs_real.sync_dir(arg, path);
+}
+
+static struct log *log_of(struct replica *r)
+{
+    return partition_log(r->partition);
+}
+
+static void roll(struct replica *r)
+{
+    mutex_lock(&r->lock);
+    assert_int_equal(log_roll(log_of(r), log_end_offset(log_of(r)), 0), ERR_NONE);
+    mutex_unlock(&r->lock);
+}
+
+static struct replica *lead_as(struct replicas *rs, struct uuid id, int32_t index, int32_t epoch)
+{
+    struct partition_config config = config_alone();
+    struct partition_state state = {.leader = ME,
+                                    .leader_epoch = epoch,
+                                    .partition_epoch = epoch,
+                                    .replicas = {ME},
+                                    .replicas_count = 1,
+                                    .isr = {ME},
+                                    .isr_count = 1};
+    assert_int_equal(replicas_apply(rs, SLICE("t"), id, index, &state, &config), ERR_NONE);
+    struct replica *r = replicas_find(rs, id, index);
+    replica_unref(r);
+    return r;
+}
+
+/* One record that is too large for the journal. */
+static int64_t acked_beside(struct replicas *rs, struct replica *r)
+{
+    struct buffer bytes = {0};
+    struct batch_header h;
+    struct partition_append_result out;
+    build_batch(&bytes, (struct batch_spec){.records = 1100, .value_size = 1000});
+    assert_int_equal(batch_header_decode(buffer_slice(&bytes), &h), 0);
+    assert_int_equal(replica_append(rs, r, bytes.data, bytes.size, &h, -1, &out), ERR_NONE);
+    buffer_deinit(&bytes);
+    AWAIT(watermark_of(r) >= out.end_offset);
+    return out.end_offset;
+}
+
+static int remove_if_named(void *ending, const char *name)
+{
+    char path[FS_PATH_MAX + 300];
+    snprintf(path, sizeof(path), "%s/%s", in_first("t-0"), name);
+    return strstr(name, ending) != NULL ? unlink(path) : 0;
+}
+
+static void lose_name(const char *ending)
+{
+    assert_int_equal(fs_real.list(NULL, in_first("t-0"), remove_if_named, (void *)ending), 0);
+}
+
+static void assert_epochs(const char *expected)
+{
+    char *text;
+    assert_int_equal(fs_read_text(&fs_real, in_first("t-0/" LOG_EPOCHS_FILE), &text, 4096), 0);
+    assert_string_equal(text, expected);
+    free(text);
+}
+
+static void drain(struct replicas *rs)
+{
+    writer_hurry(rs->dirs[0].writer);
+    AWAIT(writer_counts(rs, 0)->of[JOURNAL_USED_BYTES] == 0);
+}
+
+JOURNAL_TEST(new_files_cost_one_sync_and_the_drain_syncs_them)
+{
+    disk.fs.sync = counted_sync;
+    disk.fs.sync_dir = counted_sync_dir;
+    struct replicas *rs = start();
+    acked(rs, leader(rs, LOGS));
+    drain(rs);
+    file_syncs = folder_syncs = 0;
+    for (int i = 0; i < LOGS; i++) {
+        struct replica *r = leader(rs, i);
+        acked(rs, r);
+        roll(r);
+        acked(rs, r);
+        acked(rs, lead_as(rs, topic_t, i, 2));
+    }
+    assert_int_equal(file_syncs, 3 * LOGS);
+    assert_int_equal(folder_syncs, LOGS); /* of the log folder, beside each first commit */
+    file_syncs = folder_syncs = 0;
+    drain(rs);
+    /* Two segments, two indexes, partition.metadata, the epochs twice; and the journal's header. */
+    assert_int_equal(file_syncs, 7 * LOGS + 1);
+    assert_int_equal(folder_syncs, 2 * LOGS);
+    replicas_close(rs);
+}
+
+static int is_nothing(void *arg, const struct journal_entry *entry)
+{
+    (void)arg, (void)entry;
+    return 0;
+}
+
+JOURNAL_TEST(a_power_cut_may_take_any_names)
+{
+    static const char *const names[] = {LOG_MARK_SUFFIX, "00.log",          "01.log",
+                                        "02.log",        LOG_METADATA_FILE, LOG_EPOCHS_FILE};
+    for (int lost = 0; lost < 1 << ARRAY_COUNT(names); lost++) {
+        if ((lost & 3) == 2 && (lost & 12) != 12)
+            continue; /* that is what retention leaves */
+        struct replicas *rs = start();
+        for (int epoch = 1; epoch <= 3; epoch++) {
+            struct replica *r = lead_as(rs, topic_t, 0, epoch);
+            roll(r);
+            acked(rs, r);
+        }
+        lose_power(rs);
+        for (size_t i = 0; i < ARRAY_COUNT(names); i++)
+            if (lost & (1 << i))
+                lose_name(names[i]);
+        assert_int_equal(journal_each_lacking(&fs_real, folders[0], is_nothing, NULL),
+                         (lost & 31) != 0 ? -ESTALE : 0);
+        lose_power(start());
+        rs = start();
+        assert_whole(rs, 0, 3);
+        assert_epochs("0\n3\n1 0\n2 1\n3 2\n");
+        assert_int_equal(access(in_first("t-0/00000000000000000000.log"), F_OK), 0);
+        replicas_close(rs);
+        assert_int_equal(journal_teardown(state), 0);
+        assert_int_equal(journal_setup(state), 0);
+    }
+}
+
+JOURNAL_TEST(an_older_or_torn_file_gets_all_epochs_also_those_that_passed_the_journal)
+{
+    static const char *const left[] = {"0\n1\n1 0\n", "0\n3\n1 0\n2", ""};
+    FOR_EACH (text, left, (ptrdiff_t)ARRAY_COUNT(left)) {
+        struct replicas *rs = start();
+        acked(rs, leader(rs, 0));
+        acked(rs, lead_as(rs, topic_t, 0, 2));
+        roll(lead_as(rs, topic_t, 0, 3));
+        int64_t end = acked_beside(rs, lead_as(rs, topic_t, 0, 3));
+        lose_power(rs);
+        assert_int_equal(fs_put_text(&fs_real, in_first("t-0/" LOG_EPOCHS_FILE), *text), 0);
+        rs = start();
+        assert_whole(rs, 0, end);
+        assert_epochs("0\n3\n1 0\n2 1\n3 2\n");
+        replicas_close(rs);
+        assert_int_equal(journal_teardown(state), 0);
+        assert_int_equal(journal_setup(state), 0);
+    }
+}
+
+JOURNAL_TEST(a_segment_that_retention_has_deleted_does_not_return)
+{
+    struct replicas *rs = start();
+    struct replica *r = leader(rs, 0);
+    acked(rs, r);
+    roll(r);
+    int64_t end = acked(rs, r);
+    lose_power(rs);
+    lose_name("00000000000000000000.");
+    rs = start();
+    assert_whole(rs, 0, end);
+    assert_int_equal(access(in_first("t-0/00000000000000000000.log"), F_OK), -1);
+    replicas_close(rs);
+}
+
+JOURNAL_TEST(a_removed_log_does_not_return_nor_fill_another_of_its_name)
+{
+    struct log_report report;
+    const struct uuid other = {{8}};
+    struct replicas *rs = start();
+    acked(rs, leader(rs, 0));
+    acked(rs, leader(rs, 1));
+    acked(rs, leader(rs, 2));
+    hold_drains("t-2");
+    replicas_remove(rs, topic_t, 0);
+    replicas_remove(rs, topic_t, 1);
+    int64_t end = acked_beside(rs, lead_as(rs, other, 0, 1));
+    lose_power(rs);
+    rs = start();
+    assert_int_equal(access(in_first("t-1"), F_OK), -1);
+    replicas_report(rs, other, 0, &report);
+    assert_true(report.condition == LOG_WHOLE && report.end_offset == end);
+    replicas_close(rs);
+}
+
+JOURNAL_TEST(a_folder_that_was_never_synced_keeps_no_batch_but_the_journals)
+{
+    struct replicas *rs = start();
+    int64_t end = acked(rs, leader(rs, 0));
+    lose_power(rs);
+    lose_name(LOG_MARK_SUFFIX);
+    assert_int_equal(truncate(in_first("t-0/" LOG_METADATA_FILE), 15), 0);
+    assert_int_equal(fs_put_text(&fs_real, in_first("t-0/00000000000000000001.log"), "other"), 0);
+    rs = start();
+    assert_whole(rs, 0, end);
+    assert_int_equal(access(in_first("t-0/00000000000000000001.log"), F_OK), -1);
+    replicas_close(rs);
+}
+
+static int64_t recovery_point_of(struct replica *r)
+{
+    mutex_lock(&r->lock);
+    int64_t offset = checkpoint_of_log(r->partition).recovery_point;
+    mutex_unlock(&r->lock);
+    return offset;
+}
+
+JOURNAL_TEST(the_recovery_point_passes_only_indexes_that_are_synced)
+{
+    struct replicas *rs = start();
+    struct replica *r = leader(rs, 0);
+    int64_t closed_end = acked(rs, r);
+    roll(r);
+    int64_t end = acked(rs, r);
+    assert_int_equal(recovery_point_of(r), closed_end);
+    atomic_store(&rs->dirs[0].changed, true);
+    keeper_ask(&rs->dirs[0], CHORE_CHECKPOINT);
+    AWAIT(recovery_point_of(r) == end);
+    assert_true(writer_counts(rs, 0)->of[JOURNAL_USED_BYTES] > 0);
+    replicas_close(rs);
+}
+
+JOURNAL_TEST(what_a_dead_process_was_cutting_is_synced_at_the_start)
+{
+    struct replicas *rs = start();
+    acked_beside(rs, leader(rs, 0));
+    die(rs);
+    assert_int_equal(fs_put_text(&fs_real, in_first("t-0/" LOG_CUTTING_FILE), ""), 0);
+    int syncs = gate_count(&gate.syncs);
+    rs = start();
+    assert_int_equal(gate_count(&gate.syncs), syncs + 1);
+    assert_int_equal(access(in_first("t-0/" LOG_CUTTING_FILE), F_OK), -1);
+    replicas_close(rs);
+}
+
+JOURNAL_TEST(a_folder_that_had_a_journal_begins_with_one)
+{
+    struct replicas *rs = start();
+    acked(rs, leader(rs, 0));
+    disk.options.journal.after_flushes = 1000;
+    for (int life = 0; life < 3; life++) {
+        (life == 1 ? lose_power : replicas_close)(rs);
+        rs = start();
+        replicas_note_cluster(rs, SLICE("some-cluster"));
+        acked(rs, leader(rs, 0));
+        assert_true(writer_counts(rs, 0)->of[JOURNAL_ENTRIES] > 0);
+    }
+    replicas_close(rs);
+}
