@@ -2,6 +2,7 @@
 import json
 
 import pytest
+from confluent_kafka.admin import NewPartitions
 
 import backups
 import moves
@@ -254,7 +255,8 @@ def test_tiers_pass_a_failover_and_the_failback(sites):
     east.await_values("former", [*range(5), "only-in-east"])
 
 
-def test_members_from_before_a_failback_do_not_keep_their_groups_from_following(sites):
+@pytest.mark.parametrize("anew", [False, True])
+def test_members_from_before_a_failback_do_not_keep_their_groups_from_following(sites, anew):
     """Each kind of group has a member in east that says nothing more."""
     def errors_of_joins(site, member):
         beat = {"member_id": member, "member_epoch": 0, "subscribed_topic_names": ["orders"]}
@@ -283,9 +285,11 @@ def test_members_from_before_a_failback_do_not_keep_their_groups_from_following(
     Queue(west.cluster, "workers", topic="orders", start=3)
     for site in sites:
         assert errors_of_joins(site, "first") == [0, 0, 0]
-    east.mirror("failback", "--yes")
-    assert errors_of_joins(east, "second") == [LOADING] * 3
-    until(lambda: places(east) == [3, 3, 3], 30)
+    if anew:
+        east.admin.create_partitions([NewPartitions("orders", 2)])["orders"].result(30)
+    assert ("copied anew" in east.mirror("failback", "--yes")) == anew
+    assert anew or errors_of_joins(east, "second") == [LOADING] * 3
+    until(lambda: east.queue_starts("workers") and places(east) == [3, 3, 3], 40)
 
 
 def test_a_failover_of_one_topic_lets_its_groups_in_while_the_source_is_silent(sites):

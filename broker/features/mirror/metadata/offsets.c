@@ -453,6 +453,9 @@ static void formers_leave_out(struct round *r, struct gate_group *waiting, size_
         g->offsets = NULL;
         r->whole = false;
     }
+    /* A queue has no rows here if its topic is copied anew. The source may lack another one. */
+    FOR_EACH (queue, r->queues.items, r->queues.count)
+        (void)former_members_end(r->task, queue->id);
     int rows_count;
     const struct image_share *rows = image_shares(r->task->img, &rows_count);
     FOR_EACH (row, rows, rows_count)
