@@ -119,18 +119,34 @@ static int losses_print(struct cluster *c, const struct args *a, struct alter_mi
     return STATUS_DONE;
 }
 
-/* Leaves out the notes that losses_print() has shown. */
+static bool is_total(struct slice sentence)
+{
+    struct slice head = SLICE("In all, ");
+    return slice_equal(slice_of(sentence.data, MIN(sentence.size, head.size)), head);
+}
+
+static bool is_new(const struct mirror_finding *it, const struct alter_mirror_response *told)
+{
+    FOR_EACH (old, told->findings, told->findings_count)
+        if (slice_equal(old->sentence, it->sentence))
+            return false;
+    return true;
+}
+
+/* Leaves out the notes that losses_print() has shown, unless the total has changed: a topic that
+ * now loses nothing has no note, so only the whole list tells which counts still hold. */
 static int news_print(const struct cluster *c, const struct alter_mirror_response *out,
                       const struct alter_mirror_response *told)
 {
     int status = STATUS_DONE;
-    FOR_EACH (it, out->findings, out->findings_count) {
-        bool is_new = true;
-        FOR_EACH (old, told->findings, told->findings_count)
-            is_new = is_new && !slice_equal(old->sentence, it->sentence);
-        if ((is_new || it->problem) && findings_print(c, it, 1) != STATUS_DONE)
+    bool all = false;
+    FOR_EACH (it, out->findings, out->findings_count)
+        all = all || (is_total(it->sentence) && is_new(it, told));
+    if (all && told->findings_count > 0 && !c->json)
+        puts("That has changed meanwhile. In the end:");
+    FOR_EACH (it, out->findings, out->findings_count)
+        if ((all || is_new(it, told) || it->problem) && findings_print(c, it, 1) != STATUS_DONE)
             status = STATUS_REFUSED;
-    }
     return status;
 }
 

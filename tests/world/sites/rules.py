@@ -224,8 +224,9 @@ def is_folded(words: str, text: str) -> bool:
 
 
 def number(topic: str, words: str, text: str) -> int | None:
-    """Returns the count in a topic's sentence, or None if that may be left out. A count that has
-    changed is printed again, so the last one counts."""
+    """Returns the count in a topic's sentence, or None if that may be left out. Each total ends
+    a whole list, and the last one counts."""
+    text = "".join(text.split("In all, ")[-2:])
     found = re.findall(rf"Topic {re.escape(topic)} {words}", text)
     return int(found[-1]) if found else None if is_folded(words, text) else 0
 
