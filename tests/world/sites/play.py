@@ -45,7 +45,7 @@ class Play:
 
     def run(self) -> None:
         with contextlib.suppress(GaveUp):
-            self._set_up()
+            self.set_up()
             for act in self.plan.acts:
                 pair = self.pair
                 self.story.tell(f"act \"{act.name}\"; {pair.active.name} takes the writes")
@@ -66,7 +66,7 @@ class Play:
 
     # --- Between the acts ---
 
-    def _set_up(self) -> None:
+    def set_up(self) -> None:
         east, west = self.pair.sites
         for site in east, west:
             for _ in range(site.plan.nodes):

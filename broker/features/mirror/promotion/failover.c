@@ -62,29 +62,39 @@ struct plan {
     struct losses losses;
 };
 
+static void plan_divide(struct mirror_task *task, const struct image_topic **topics, int32_t count,
+                        const struct mirror_facts_response *point, struct plan *p)
+{
+    *p = (struct plan){TASK_ARRAY(task, const struct image_topic *, count),
+                       TASK_ARRAY(task, const struct image_topic *, count),
+                       point != NULL ? failover_point_cuts(task, point, topics, count) : NULL,
+                       .losses = p->losses};
+    for (int32_t i = 0; i < count; i++) {
+        if (point != NULL && p->ends[i].ends_count > 0) {
+            p->ends[p->cut_count] = p->ends[i];
+            p->cut[p->cut_count++] = topics[i];
+        } else {
+            p->whole[p->whole_count++] = topics[i];
+        }
+    }
+}
+
 static struct plan plan_make(struct mirror_task *task, const struct image_topic **topics,
                              int32_t count, const struct mirror_facts_response *point)
 {
     struct progress progress;
-    struct plan p = {TASK_ARRAY(task, const struct image_topic *, count),
-                     TASK_ARRAY(task, const struct image_topic *, count),
-                     .ends =
-                         point != NULL ? failover_point_cuts(task, point, topics, count) : NULL};
+    struct plan p = {0};
+    plan_divide(task, topics, count, point, &p);
     progress_gather(task, topics, count, false, &progress);
-    for (int32_t i = 0; i < count; i++) {
-        bool cuts = point != NULL && p.ends[i].ends_count > 0;
-        losses_tell(task, topics[i], &progress, cuts, &p.losses);
-        if (cuts) {
-            p.ends[p.cut_count] = p.ends[i];
-            p.cut[p.cut_count++] = topics[i];
-            continue;
-        }
-        p.whole[p.whole_count++] = topics[i];
+    FOR_EACH (topic, p.cut, p.cut_count)
+        losses_tell(task, *topic, &progress, true, &p.losses);
+    FOR_EACH (topic, p.whole, p.whole_count) {
+        losses_tell(task, *topic, &progress, false, &p.losses);
         if (point != NULL)
             task_note(task,
                       "Topic " SLICE_FMT
                       " was stopped, so it is not in the failover point. It keeps its records.",
-                      SLICE_ARG(topics[i]->name));
+                      SLICE_ARG((*topic)->name));
     }
     progress_deinit(&progress);
     return p;
@@ -125,9 +135,10 @@ static void totals_tell(struct mirror_task *task, struct plan *p)
 }
 
 /* Once the topics are stopped, no later offset is copied, and consumers have no new records. So
- * only then is the count final. */
-static bool go_back(struct mirror_task *task, struct plan *p,
-                    const struct mirror_facts_response *point)
+ * only then is the count final. So is the point: until then compaction and uploads may have gone on
+ * to a newer one. */
+static bool go_back(struct mirror_task *task, const struct image_topic **topics, int32_t count,
+                    struct plan *p)
 {
     struct change_mirrored c = {
         .from = PAIR_FOLLOWS, .state = MIRROR_STOPPED, .reason = POINT_REASON};
@@ -135,6 +146,10 @@ static bool go_back(struct mirror_task *task, struct plan *p,
     if (!task_wait(task) || !task_refresh(task))
         return false;
     brokers_await(task);
+    const struct mirror_facts_response *point = failover_point_read(task);
+    if (point == NULL)
+        return false;
+    plan_divide(task, topics, count, point, p);
     totals_tell(task, p);
     if (!failover_point_restore_offsets(task, point, p->cut, p->cut_count) || !task_refresh(task) ||
         !queue_starts_lower(task, p->ends, p->cut_count, point))
@@ -178,7 +193,7 @@ bool sites_failover(struct mirror_task *task, const struct image_topic **topics,
              count, how.consistent);
     while (p.cut_count > 0 && counted > said)
         vec_remove(&task->findings, --counted);
-    if (p.cut_count > 0 && !go_back(task, &p, point))
+    if (p.cut_count > 0 && !go_back(task, topics, count, &p))
         return false;
     if (p.whole_count > 0)
         states_change(task, p.whole, p.whole_count,

@@ -46,13 +46,15 @@ static bool has_arrived(struct mirror_task *task, const struct mirror_facts_resp
     return all;
 }
 
+/* A failover that has stopped a topic may be going back to the point before this one. */
 static void holds_move(struct mirror_task *task, const struct mirror_facts_response *point)
 {
     struct config_node node = topic_config_node(task->parts->config);
     FOR_EACH (t, point->topics, point->topics_count) {
         const struct image_topic *topic = image_find_topic_by_id(task->img, t->topic_id);
         int64_t *offsets = TASK_ARRAY(task, int64_t, t->partitions_count);
-        if (!topic_is_mirrored(topic) || t->state == MIRROR_STOPPED)
+        if (!topic_is_mirrored(topic) || t->state == MIRROR_STOPPED ||
+            slice_equal(topic->mirror->reason, POINT_REASON))
             continue;
         for (int32_t i = 0; i < t->partitions_count; i++)
             offsets[i] = t->partitions[i].end_offset;
@@ -145,7 +147,19 @@ static const struct mirror_facts_response *point_new(struct mirror_task *task,
     return point;
 }
 
-/* Returns a newer point whose records are all here, or NULL. */
+static bool arrives_soon(struct mirror_task *task, const struct mirror_facts_response *point,
+                         const struct image_topic **topics, int32_t count)
+{
+    int64_t end_ms = clock_monotonic_ms() + ARRIVAL_MS;
+    for (; !has_arrived(task, point, topics, count); usleep(POLL_US))
+        if (clock_monotonic_ms() > end_ms)
+            return false;
+    return true;
+}
+
+/* Returns a newer point whose records are all here, or NULL. One that had to wait for them serves
+ * only while the copy is still behind: meanwhile the source may have compacted some of them away,
+ * in favor of records after the point. */
 static const struct mirror_facts_response *point_next(struct mirror_task *task,
                                                       const struct image_topic **topics,
                                                       int32_t count, struct buffer *waiting)
@@ -164,17 +178,18 @@ static const struct mirror_facts_response *point_next(struct mirror_task *task,
         if (point->topics[i].partitions_count > 0 &&
             is_left_out(task->img, image_find_topic_by_id(task->img, point->topics[i].topic_id)))
             point = NULL; /* its records may never come */
-    buffer_deinit(waiting);
-    point = point != NULL ? point : point_new(task, topics, count);
     if (point != NULL)
         first_holds_move(task, point);
-    for (int64_t end_ms = clock_monotonic_ms() + ARRIVAL_MS;
-         point != NULL && !has_arrived(task, point, topics, count); usleep(POLL_US)) {
-        if (clock_monotonic_ms() > end_ms) {
-            point_encode(point, waiting);
-            return NULL;
-        }
-    }
+    if (point != NULL && !arrives_soon(task, point, topics, count))
+        return NULL;
+    buffer_deinit(waiting);
+    const struct mirror_facts_response *fresh = point_new(task, topics, count);
+    if (fresh != NULL && point == NULL)
+        first_holds_move(task, fresh);
+    if (fresh != NULL && arrives_soon(task, fresh, topics, count))
+        return fresh;
+    if (fresh != NULL)
+        point_encode(fresh, waiting);
     return point;
 }
 
@@ -182,7 +197,7 @@ static const struct mirror_facts_response *point_next(struct mirror_task *task,
 void failover_point_advance(struct mirror_task *task, struct buffer *waiting)
 {
     int32_t count;
-    if (!slice_is_null(mirror_setting(task->mirror, MIRROR_CONSISTENT)) && waiting->size == 0)
+    if (!slice_is_null(mirror_setting(task->mirror, MIRROR_CONSISTENT)))
         queues_await(task);
     const struct image_topic **topics = task_topics(task, PAIR_FOLLOWS, &count);
     if (slice_is_null(mirror_setting(task->mirror, MIRROR_CONSISTENT)) || count == 0) {
