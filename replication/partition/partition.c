@@ -11,7 +11,6 @@
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_purges.h"
 #include "replication/partition/partition_tier.h"
-#include "replication/partition/tier_epochs.h"
 
 #include <stdlib.h>
 
@@ -457,8 +456,8 @@ enum error_code partition_read_within(struct partition *p, int64_t offset,
     int64_t begin = log_first_epoch_start(p->log);
     if (upto != READ_TO_LOG_END && last_fetched_epoch >= 0 && out->diverging_epoch < 0 &&
         begin >= 0) {
-        out->diverging = tier_epochs_diverge(p, last_fetched_epoch, offset, &out->diverging_epoch,
-                                             &out->diverging_end_offset);
+        out->diverging = partition_tier_diverges(p, last_fetched_epoch, offset,
+                                                 &out->diverging_epoch, &out->diverging_end_offset);
         if (out->diverging)
             return ERR_NONE;
         out->diverging = offset > MAX(begin, log_start_offset(p->log));

@@ -3,18 +3,10 @@
 
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
-#include "proto/wire.h"
 #include "replication/log/log_doubt.h"
 #include "replication/log/log_parts.h"
 #include "replication/log/log_tail.h"
 #include "replication/partition/partition_internal.h"
-#include "replication/partition/tier_epochs.h"
-
-/* Of the head (../tier/index.h): what stands before the number of its epochs, the size of an epoch,
- * and how far an entry's time is from that entry's end. */
-#define HEAD_COUNTS_SIZE 17
-#define HEAD_EPOCH_SIZE  12
-#define ENTRY_TIME_BACK  37
 
 bool partition_tier_has_records(const struct partition *p)
 {
@@ -31,8 +23,6 @@ bool partition_tier_is_leaving(const struct partition *p)
     return !p->config.log.tier.enabled && partition_tier_has_records(p);
 }
 
-/* Restored metadata may be from before the first upload. Until the leader has looked in the store,
- * the records below the local start do not count as deleted. */
 struct tier_compaction partition_tier_compaction(const struct partition *p)
 {
     struct slice index = p->tier.index;
@@ -41,33 +31,20 @@ struct tier_compaction partition_tier_compaction(const struct partition *p)
 
 int64_t partition_tier_newest_ms(const struct partition *p)
 {
-    struct slice head = p->tier.index;
-    (void)tier_compaction_decode(&head);
-    if (head.size <= HEAD_COUNTS_SIZE ||
-        head.size <= HEAD_COUNTS_SIZE + 1 + (size_t)head.data[HEAD_COUNTS_SIZE] * HEAD_EPOCH_SIZE)
-        return 0;
-    return (int64_t)wire_load(head.data + head.size - ENTRY_TIME_BACK, 8);
+    struct slice entries = tier_index_decode(p->tier.index, 0).entries;
+    int count = tier_entries_count(entries);
+    return count > 0 ? tier_entry_at(entries, count - 1).newest_ms : 0;
 }
 
-bool tier_epochs_diverge(const struct partition *p, int32_t asked, int64_t offset, int32_t *epoch,
-                         int64_t *end_offset)
+bool partition_tier_diverges(const struct partition *p, int32_t asked, int64_t offset,
+                             int32_t *epoch, int64_t *end_offset)
 {
-    struct slice head = p->tier.index;
-    (void)tier_compaction_decode(&head);
-    size_t count = head.size > HEAD_COUNTS_SIZE ? head.data[HEAD_COUNTS_SIZE] : 0;
-    if (!partition_tier_has_records(p) || offset <= p->tier.start_offset ||
-        head.size <= HEAD_COUNTS_SIZE + count * HEAD_EPOCH_SIZE)
+    if (!partition_tier_has_records(p) || offset <= p->tier.start_offset || p->tier.index.size == 0)
         return false;
-    *epoch = asked;
-    *end_offset = MAX(log_first_epoch_start(p->log), p->tier.start_offset);
-    for (size_t i = count; i-- > 0;) {
-        const uint8_t *at = head.data + HEAD_COUNTS_SIZE + 1 + i * HEAD_EPOCH_SIZE;
-        if ((int32_t)wire_load(at, 4) <= asked) {
-            *epoch = (int32_t)wire_load(at, 4);
-            break;
-        }
-        *end_offset = MAX((int64_t)wire_load(at + 4, 8), p->tier.start_offset);
-    }
+    struct tier_index index = tier_index_decode(p->tier.index, 0);
+    *end_offset = log_first_epoch_start(p->log);
+    tier_epoch_end(&index, asked, epoch, end_offset);
+    *end_offset = MAX(*end_offset, p->tier.start_offset);
     /* A restored head may lack the epochs after its end. */
     return *end_offset < offset || (*epoch < asked && offset <= p->tier.end_offset);
 }
@@ -93,6 +70,8 @@ void partition_tier_raise_start(struct partition *p)
     (void)!log_raise_start(p->log, MIN(start, p->high_watermark));
 }
 
+/* Restored metadata may be from before the first upload. Until the leader has looked in the store,
+ * the records below the local start do not count as deleted. */
 static int64_t start_with(const struct partition *p, int64_t local_start)
 {
     bool in_store = partition_tier_has_records(p) || (p->tier.restored && partition_is_tiered(p));

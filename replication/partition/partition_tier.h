@@ -12,7 +12,7 @@
 #pragma once
 
 #include "replication/partition/partition.h"
-#include "replication/partition/tier_compaction.h"
+#include "replication/partition/tier_head.h"
 
 bool partition_tier_has_records(const struct partition *p);
 /* The log start that clients and other replicas are told. */
@@ -28,6 +28,11 @@ bool partition_tier_is_leaving(const struct partition *p);
 struct tier_compaction partition_tier_compaction(const struct partition *p);
 /* The largest timestamp of the store's last object or page; 0 if there is none. */
 int64_t partition_tier_newest_ms(const struct partition *p);
+/* Whether a copy whose records of epoch `asked` reach `offset` has another history than the store.
+ * If so, *epoch and *end_offset tell where that epoch ends here, or the last one before it. `asked`
+ * must be older than all epochs on this disk. */
+bool partition_tier_diverges(const struct partition *p, int32_t asked, int64_t offset,
+                             int32_t *epoch, int64_t *end_offset);
 /* Whether the objects may still be given up (../tier/first_copy.c). No replica relies on them. */
 bool partition_tier_is_first_copy(const struct partition *p);
 /* Whether the head is restored, and may be too old for a compacted partition (../tier/saved.c).
