@@ -260,6 +260,7 @@ int rewrite_step(struct job *job, struct tier_round *round, int64_t *moved_bytes
         .filter = {.map = &round->map,
                    .txns = &g.reader.txns,
                    .producers = &no_producers,
+                   .dirty_offset = INT64_MAX,
                    .map_end_offset = round->map_end,
                    .now_ms = job->options->age.ms,
                    .delete_retention_ms = job->config.delete_retention_ms,

@@ -151,6 +151,7 @@ struct compaction *compaction_begin(struct log *log, const struct compact_option
     c->filter = (struct compact_filter){.map = &c->map,
                                         .txns = &c->txns,
                                         .producers = &c->producers,
+                                        .dirty_offset = first_dirty,
                                         .now_ms = now_ms,
                                         .purges = !options->keeps_tombstones,
                                         .delete_retention_ms = log->config.delete_retention_ms,

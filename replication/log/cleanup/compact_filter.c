@@ -18,9 +18,16 @@ static bool is_last_of_producer(const struct compact_filter *f, const struct bat
     return batch_is_control(h) && h->producer_epoch == p->epoch;
 }
 
+/* A batch that was copied may have the horizon of another log. This one may still have what that
+ * batch deletes, and a reader that has just got that needs its time. So it gets a new horizon. */
+static bool has_horizon(const struct compact_filter *f, const struct batch_header *h)
+{
+    return batch_has_delete_horizon(h) && batch_last_offset(h) < f->dirty_offset;
+}
+
 static bool horizon_passed(const struct compact_filter *f, const struct batch_header *h)
 {
-    return f->purges && batch_has_delete_horizon(h) && h->base_timestamp <= f->now_ms;
+    return f->purges && has_horizon(f, h) && h->base_timestamp <= f->now_ms;
 }
 
 static bool stays(struct compact_filter *f, const struct batch_header *h, const struct record *r)
@@ -130,7 +137,7 @@ int compact_filter_batch(struct compact_filter *f, struct slice batch, const str
     err = gather(f, h, body, -1, &kept);
     /* Tombstones, and markers of transactions without records, are kept for another
      * delete.retention.ms. */
-    bool horizon = (kept.tombstones || (control && discardable)) && !batch_has_delete_horizon(h);
+    bool horizon = (kept.tombstones || (control && discardable)) && !has_horizon(f, h);
     int count = kept.builder.header.records_count;
     if (err == 0 && count > 0 && horizon) {
         batch_builder_deinit(&kept.builder);

@@ -19,6 +19,7 @@ struct compact_filter {
     const struct offset_map *map;
     struct compact_txns *txns;
     const struct map *producers; /* id -> struct compact_producer */
+    int64_t dirty_offset;        /* a delete horizon from here on was not set by this log */
     int64_t map_end_offset;      /* all records from here on are kept */
     int64_t keep_end_offset;     /* the batch that ends here is kept, even if it is empty */
     int64_t now_ms;

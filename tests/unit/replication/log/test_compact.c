@@ -263,6 +263,21 @@ LOG_TEST(tombstones_stay_for_a_while)
     log_close(log);
 }
 
+/* It has the horizon already, as if it were copied from a replica that has compacted before. */
+LOG_TEST(a_tombstone_never_goes_in_the_round_that_first_sees_it)
+{
+    struct log_config config = compacted();
+    struct log *log = open_new(&config);
+    int64_t tombstone = append_key(log, 1, NULL);
+    for (int64_t now_ms = 5000; now_ms <= 9000; now_ms += 2000) {
+        append_key(log, 2, "value");
+        log->cleaned_offset = now_ms == 7000 ? 0 : log->cleaned_offset;
+        roll_and_compact(log, now_ms);
+        assert_true((read_content(log).offsets[0] == tombstone) == (now_ms < 9000));
+    }
+    log_close(log);
+}
+
 LOG_TEST(the_longest_delays_do_not_wrap_around)
 {
     struct log_config config = compacted();
