@@ -470,8 +470,9 @@ enum error_code partition_read_within(struct partition *p, int64_t offset,
     out->diverging_end_offset = -1;
 
     /* A follower that catches up may still have a value whose tombstone has left the store. */
-    int64_t cleaned = upto == READ_TO_LOG_END ? 0 : partition_tier_compaction(p).cleaned_offset;
-    if (offset >= out->log_start_offset && offset < MAX(log_start_offset(p->log), cleaned))
+    int64_t local =
+        upto == READ_TO_LOG_END ? log_start_offset(p->log) : partition_tier_served_start(p);
+    if (offset >= out->log_start_offset && offset < local)
         return ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
     /* The consumer was sent to this follower, or still takes it for the leader, but the follower
      * does not have this offset yet. After ERR_OFFSET_OUT_OF_RANGE, the consumer would reset its

@@ -5,6 +5,7 @@
 #include "proto/base/mutant.h"
 #include "replication/log/log_doubt.h"
 #include "replication/log/log_parts.h"
+#include "replication/log/log_purges.h"
 #include "replication/log/log_tail.h"
 #include "replication/partition/partition_internal.h"
 
@@ -36,14 +37,21 @@ int64_t partition_tier_newest_ms(const struct partition *p)
     return count > 0 ? tier_entry_at(entries, count - 1).newest_ms : 0;
 }
 
+void partition_tier_epoch_end(const struct partition *p, int32_t asked, int32_t *epoch,
+                              int64_t *end_offset)
+{
+    struct tier_index index = tier_index_decode(p->tier.index, 0);
+    int64_t begin = log_first_epoch_start(p->log);
+    *end_offset = begin >= 0 ? begin : log_start_offset(p->log);
+    tier_epoch_end(&index, asked, epoch, end_offset);
+}
+
 bool partition_tier_diverges(const struct partition *p, int32_t asked, int64_t offset,
                              int32_t *epoch, int64_t *end_offset)
 {
     if (!partition_tier_has_records(p) || offset <= p->tier.start_offset || p->tier.index.size == 0)
         return false;
-    struct tier_index index = tier_index_decode(p->tier.index, 0);
-    *end_offset = log_first_epoch_start(p->log);
-    tier_epoch_end(&index, asked, epoch, end_offset);
+    partition_tier_epoch_end(p, asked, epoch, end_offset);
     *end_offset = MAX(*end_offset, p->tier.start_offset);
     /* A restored head may lack the epochs after its end. */
     return *end_offset < offset || (*epoch < asked && offset <= p->tier.end_offset);
@@ -68,6 +76,16 @@ void partition_tier_raise_start(struct partition *p)
     int64_t start = MAX(p->tier.start_offset, partition_tier_compaction(p).cleaned_offset);
     /* The start counts without the log's help. So a full disk must not keep the role from it. */
     (void)!log_raise_start(p->log, MIN(start, p->high_watermark));
+}
+
+/* Before the tier began, this log may have purged a tombstone or a marker, while the replica that
+ * uploaded had not. A consumer that got the older record from the store has to get those there. */
+int64_t partition_tier_served_start(const struct partition *p)
+{
+    int64_t start = log_start_offset(p->log);
+    if (start > p->tier.start_offset)
+        start = MAX(start, MIN(log_purges(p->log).end_offset, p->tier.end_offset));
+    return MAX(start, partition_tier_compaction(p).cleaned_offset);
 }
 
 /* Restored metadata may be from before the first upload. Until the leader has looked in the store,

@@ -28,6 +28,10 @@ bool partition_tier_is_leaving(const struct partition *p);
 struct tier_compaction partition_tier_compaction(const struct partition *p);
 /* The largest timestamp of the store's last object or page; 0 if there is none. */
 int64_t partition_tier_newest_ms(const struct partition *p);
+/* Like log_epoch_end(), for an epoch that is older than all on this disk. One that is older than
+ * all in the store as well ends where the first of those begins. */
+void partition_tier_epoch_end(const struct partition *p, int32_t asked, int32_t *epoch,
+                              int64_t *end_offset);
 /* Whether a copy whose records of epoch `asked` reach `offset` has another history than the store.
  * If so, *epoch and *end_offset tell where that epoch ends here, or the last one before it. `asked`
  * must be older than all epochs on this disk. */
@@ -38,6 +42,8 @@ bool partition_tier_is_first_copy(const struct partition *p);
 /* Whether the head is restored, and may be too old for a compacted partition (../tier/saved.c).
  * Nothing is appended until the leader has looked in the store. */
 bool partition_tier_is_unchecked(const struct partition *p);
+/* Consumers get the records below this offset from the store, and the others from the log. */
+int64_t partition_tier_served_start(const struct partition *p);
 /* Gives up the local records that are deleted, or compacted in the store. */
 void partition_tier_raise_start(struct partition *p);
 

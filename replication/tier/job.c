@@ -17,16 +17,28 @@ static bool floor_equal(struct tier_floor a, struct tier_floor b)
     return a.start_offset == b.start_offset && a.life == b.life;
 }
 
-/* Followers do this, too. So garbage goes even if leaders change more often than the delay. */
-static void floor_note(struct tier_work *work, const struct partition *p, int64_t delay_ms,
-                       int64_t now_ms)
+/* The newest restore point may name the objects of the head's former life, whose records are not
+ * deleted. Only the second point from now on is sure to have newer metadata. */
+static bool life_is_in_point(struct tier_work *work, const struct partition *p, int64_t point)
 {
-    struct tier_floor now = {p->tier.start_offset, p->tier.life};
+    work->life_points =
+        work->life == p->tier.life ? MIN(work->life_points + (work->life_point != point), 2) : 0;
+    work->life = p->tier.life;
+    work->life_point = point;
+    return point < 0 || work->life_points == 2;
+}
+
+/* Followers do this, too. So garbage goes even if leaders change more often than the delay. */
+static void floor_note(struct tier_work *work, const struct partition *p,
+                       const struct tier_options *options, int64_t now_ms)
+{
+    int64_t life = life_is_in_point(work, p, options->point) ? p->tier.life : work->noted.life;
+    struct tier_floor now = {p->tier.start_offset, life};
     if (floor_equal(work->noted, work->ripe) && !floor_equal(work->noted, now)) {
         work->noted = now;
         work->noted_ms = now_ms;
     }
-    if (now_ms - work->noted_ms >= delay_ms)
+    if (now_ms - work->noted_ms >= options->delete_delay_ms)
         work->ripe = work->noted;
 }
 
@@ -73,7 +85,7 @@ enum tier_task tier_next_task(struct tier_work *work, struct partition *p,
                                    .oldest_at = -1,
                                    .retention_ms = retention_next_ms(options, now_ms),
                                    .past_is_swept = true};
-    floor_note(work, p, options->delete_delay_ms, now_ms);
+    floor_note(work, p, options, now_ms);
     sweep_note_past(work, p, options, now_ms);
     bool compacts = compact_is_due(work, p, options, now_ms);
     work->upload_due = upload_is_due(work, p, options, now_ms) && enabled;

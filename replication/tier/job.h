@@ -107,8 +107,10 @@ struct tier_work {
     int64_t oldest_at;
     struct tier_floor noted, ripe, swept;
     int64_t noted_ms;
-    bool has_swept;    /* since the last upload */
-    int64_t search_ms; /* when orphans are looked for next */
+    int64_t life, life_point; /* the head's life, and the last restore point seen */
+    int life_points;          /* how many there were in that life, up to 2 */
+    bool has_swept;           /* since the last upload */
+    int64_t search_ms;        /* when orphans are looked for next */
     struct tier_past noted_past, ripe_past;
     int64_t past_ms, past_point; /* when noted_past was taken; the last restore point seen */
     int past_points;             /* how many there were since */

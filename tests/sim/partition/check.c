@@ -118,7 +118,7 @@ void check_replica(struct node *node, struct cluster *c, int64_t from)
     struct buffer bytes = {0};
     if (!is_asked(node) || p->tier.version != head_of(node->c).version)
         return; /* the objects of an older head may be gone */
-    int64_t local = MAX(log_start_offset(p->log), partition_tier_compaction(p).cleaned_offset);
+    int64_t local = partition_tier_served_start(p);
     int64_t end = MIN(history_end(c), log_end_offset(p->log));
     struct reader r = {c, node->name, from, end, .told_from = MAX(local, from)};
     struct partition_read read;

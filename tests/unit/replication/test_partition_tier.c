@@ -1,7 +1,9 @@
 /* Which logs fit the head of the store. */
 #include "tests/unit/replication/log/log_fixture.h"
 
+#include "replication/partition/partition_purges.h"
 #include "replication/partition/partition_waits.h"
+#include "replication/tier/job_internal.h"
 
 #define SELF  1
 #define OTHER 2
@@ -112,5 +114,80 @@ LOG_TEST(a_gap_is_read_once_for_each_head)
     assert_false(partition_apply_may_wait(p, &s));
     s.tier.version++;
     assert_true(partition_apply_may_wait(p, &s));
+    partition_free(p);
+}
+
+static bool is_read_from_store(struct partition *p, int64_t offset)
+{
+    struct partition_read read;
+    return partition_read(p, offset, -1, READ_TO_HIGH_WATERMARK, 0, false, &read) ==
+           ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
+}
+
+/* The replica that uploaded may have a value whose tombstone this one had purged. */
+LOG_TEST(who_begins_in_the_store_stays_there_until_the_log_has_all_tombstones)
+{
+    struct partition *p = copy_with_gaps();
+    struct partition_state s = state_of(SELF, END, 5);
+    assert_int_equal(partition_apply(p, &s, 1, &(struct partition_effects){0}), ERR_NONE);
+    assert_int_equal(purges_store(p, 25), ERR_NONE);
+    assert_false(is_read_from_store(p, 0));
+    assert_int_equal(log_raise_start(p->log, 10), ERR_NONE);
+    assert_true(is_read_from_store(p, 24));
+    assert_false(is_read_from_store(p, 25));
+    partition_free(p);
+}
+
+static enum error_code note_epoch_start(void *arg, const struct tier_change *change)
+{
+    struct tier_index index = tier_index_decode(change->index, 0);
+    tier_epoch_end(&index, 1, &(int32_t){0}, arg);
+    return ERR_NONE;
+}
+
+static int64_t no_time(void *arg)
+{
+    (void)arg;
+    return 0;
+}
+
+/* This log begins epoch 3 at offset 5. Another one has uploaded records of epoch 1 up to 8. */
+LOG_TEST(an_upload_begins_no_epoch_among_what_the_store_has)
+{
+    int64_t start = -1;
+    struct buffer entries = {0}, epochs = {0}, head = {0};
+    struct replica r = {.partition = copy_with_gaps()};
+    struct partition_state s = state_of(SELF, 8, 1);
+    struct tier_hands hands = {&start, .commit = note_epoch_start, .now_ms = no_time};
+    struct job job = {&r,     &(struct tier_work){0},    &(struct tier_options){0},
+                      &hands, &(struct tier_outcome){0}, .leader_epoch = s.leader_epoch};
+    tier_entry_append(&entries, &(struct tier_entry){.end_offset = 8});
+    tier_epochs_add(&epochs, 1, 0);
+    tier_index_encode(&(struct tier_index){buffer_slice(&entries), .epochs = buffer_slice(&epochs)},
+                      &head);
+    s.tier.index = buffer_slice(&head);
+    mutex_init(&r.lock);
+    assert_int_equal(partition_apply(r.partition, &s, 1, &(struct partition_effects){0}), ERR_NONE);
+    assert_int_equal(job_look(&job), 0);
+    assert_int_equal(job_append(&job, SLICE(""), 15), 0);
+    assert_int_equal(start, 8);
+    FOR_EACH (buffer, ((struct buffer *[]){&entries, &epochs, &head, &job.bytes}), 4)
+        buffer_deinit(*buffer);
+    mutex_deinit(&r.lock);
+    partition_free(r.partition);
+}
+
+LOG_TEST(objects_of_a_former_life_stay_until_the_second_restore_point)
+{
+    struct partition *p = copy_with_gaps();
+    struct partition_state s = state_of(OTHER, END, 5);
+    struct tier_work work = {0};
+    s.tier.life = 1;
+    assert_int_equal(partition_apply(p, &s, 1, &(struct partition_effects){0}), ERR_NONE);
+    for (int point = 5; point <= 7; point++) {
+        (void)tier_next_task(&work, p, &(struct tier_options){.point = point}, 1, true);
+        assert_int_equal(work.ripe.life, point == 7);
+    }
+    tier_work_deinit(&work);
     partition_free(p);
 }
