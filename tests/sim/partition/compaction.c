@@ -66,19 +66,40 @@ void compaction_step(struct node *node)
 /* --- What may be missing --- */
 
 /* The next record with the same key that is committed, or has the other fate; NULL: none. */
-static const struct entry *successor(const struct cluster *c, int64_t offset, int64_t end,
-                                     enum fate other)
+static const struct entry *next_of_key(const struct cluster *c, int64_t offset, int64_t end,
+                                       enum fate other)
 {
     for (int64_t at = offset + 1; at < end; at++) {
         const struct entry *e = &c->history.items[at];
         if (e->kind == UNKNOWN ? other == EITHER
                                : e->kind == RECORD && e->key == c->history.items[offset].key &&
                                      (fate_of(c, at) == COMMITTED || fate_of(c, at) == other))
-            return e->timestamp <= c->w->now_ms - c->w->plan.config.log.min_compaction_lag_ms
-                       ? e
-                       : NULL;
+            return e;
     }
     return NULL;
+}
+
+/* The same, once min.compaction.lag.ms has passed. */
+static const struct entry *successor(const struct cluster *c, int64_t offset, int64_t end,
+                                     enum fate other)
+{
+    const struct entry *e = next_of_key(c, offset, end, other);
+    int64_t lag_ms = c->w->plan.config.log.min_compaction_lag_ms;
+    return e != NULL && e->timestamp <= c->w->now_ms - lag_ms ? e : NULL;
+}
+
+/* A replica goes on compacting by the lost records until it hears of their loss. */
+void compaction_note_loss(struct cluster *c, int64_t end)
+{
+    for (int64_t at = 0; at < history_end(c); at++) {
+        const struct entry *e = &c->history.items[at];
+        const struct entry *next =
+            e->kind == RECORD ? next_of_key(c, at, history_end(c), EITHER) : NULL;
+        bool by_lost = next != NULL && next >= &c->history.items[end];
+        struct lost_cause cause = {at, e->header.leader_epoch, e->replaced || by_lost};
+        if (e->kind != UNKNOWN && (e->may_lack || by_lost))
+            vec_push(&c->w->lost_causes, cause);
+    }
 }
 
 bool compaction_may_replace(const struct cluster *c, int64_t offset)
@@ -98,6 +119,12 @@ bool compaction_may_remove(struct cluster *c, int64_t offset)
     e->may_lack = entry_is_marker(e) ? ripe
                                      : compaction_may_replace(c, offset) ||
                                            (e->value < 0 && ripe) || fate_of(c, offset) >= ABORTED;
+    FOR_EACH (lost, c->w->lost_causes.items, e->may_lack ? 0 : c->w->lost_causes.count) {
+        if (lost->offset == offset && lost->epoch == e->header.leader_epoch) {
+            e->may_lack = true;
+            e->replaced |= lost->replaced;
+        }
+    }
     /* Replicas of a mirror may have copied it before and after the source compacted it. */
     if (!e->may_lack && c == c->w->passive && offset < history_end(c->w->active) &&
         topic_is_mirrored(topic_of(c)) && compaction_may_remove(c->w->active, offset)) {

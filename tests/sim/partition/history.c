@@ -175,18 +175,34 @@ static void deleted_forget(struct node *node)
             c->history.items[at] = UNKNOWN_ENTRY;
 }
 
+/* Also where the history does not know the batch's last offset, it may know an earlier one. */
+static bool has_other_batch(const struct cluster *c, const struct batch_header *h)
+{
+    for (int64_t at = h->base_offset; at < MIN(batch_next_offset(h), history_end(c)); at++) {
+        const struct entry *e = &c->history.items[at];
+        if (e->kind != UNKNOWN &&
+            (e->header.base_offset != h->base_offset || e->header.leader_epoch != h->leader_epoch))
+            return true;
+    }
+    return false;
+}
+
 /* The history ends where the new leader's log ends or differs. */
 static void history_cut(struct node *node)
 {
     struct cluster *c = node->c;
     struct buffer bytes = {0};
-    struct batch_header h;
+    struct batch_header h = {.base_offset = INT64_MAX};
     int64_t end = MIN(log_start_offset(node->p->log), history_end(c));
     if (c->unclean_step > 0)
         deleted_forget(node);
-    while (batch_at(node, end, &bytes, &h) && history_has(c, buffer_slice(&bytes), &h))
+    while (batch_at(node, end, &bytes, &h) && !has_other_batch(c, &h) &&
+           history_has(c, buffer_slice(&bytes), &h))
         end = batch_next_offset(&h);
     buffer_deinit(&bytes);
+    /* A batch that differs may begin below the leader's start. */
+    for (int64_t at = h.base_offset; at < end && end < batch_next_offset(&h); at++)
+        c->history.items[at] = UNKNOWN_ENTRY;
     end = MAX(end, MIN(head_of(c).end_offset, log_end_offset(node->p->log)));
     if (end >= history_end(c) || disk_stopped(node->disk))
         return;
@@ -198,6 +214,8 @@ static void history_cut(struct node *node)
         fail(c->w, "%s leads, and lacks records that its cluster has acknowledged", node->name);
     for (int64_t at = 0; c->w->plan.compacts && at < history_end(c); at++)
         (void)compaction_may_remove(c, at); /* it notes what the lost records have replaced */
+    if (c->w->plan.compacts && c->unclean_step > 0 && !partition_is_mirrored(node->p))
+        compaction_note_loss(c, end);
     c->history_end_max = MAX(c->history_end_max, history_end(c));
     c->history.count = (size_t)end;
     for (int64_t at = 0; at < end; at++)

@@ -328,6 +328,7 @@ static bool run(uint64_t seed, int64_t counters[COUNTERS_MAX], char failure[FAIL
     COUNT(&w, simulated_ms, w.now_ms - START_MS);
     FOR_EACH (c, w.clusters, 1 + w.plan.mirrors)
         cluster_deinit(c);
+    vec_deinit(&w.lost_causes);
     return failure[0] == '\0';
 }
 

@@ -161,13 +161,14 @@ const char *tier_unfinished(struct cluster *c)
                : NULL;
 }
 
-static void check_retention(struct node *node, int64_t start_offset)
+static void check_retention(struct node *node, const struct tier_change *change)
 {
+    int64_t start_offset = change->start_offset;
     const struct partition *p = node->p;
     const struct cluster *c = node->c;
     const struct log_config *config = &c->w->plan.config.log;
     if (start_offset <= MAX(partition_start_offset(p), c->w->deleted_offset) ||
-        partition_leader_epoch(p) != c->epoch)
+        change->leader_epoch != c->epoch) /* the commit is refused */
         return;
     COUNT(c->w, expired, 1);
     int64_t bytes = log_bytes_between(p->log, history_end(c), log_end_offset(p->log));
@@ -226,7 +227,7 @@ static enum error_code hands_commit(void *arg, const struct tier_change *change)
     if (node->dying)
         return result;
     if (node->job.task == TIER_RETENTION)
-        check_retention(node, change->start_offset);
+        check_retention(node, change);
     node->job.awaited++;
     store_commit(node, change, &result);
     job_pause(node);

@@ -71,6 +71,13 @@ struct entry {
     bool was_missed;    /* in the store, for the counters */
 };
 
+/* An offset and an epoch name one record, in both clusters. */
+struct lost_cause {
+    int64_t offset;
+    int32_t epoch;
+    bool replaced;
+};
+
 enum fate { OPEN, COMMITTED, ABORTED, EITHER };
 
 /* A Fetch that was answered, and whose answer is on its way. */
@@ -182,6 +189,8 @@ struct world {
     int64_t promised_end;             /* of the source at a planned promotion; 0 after any loss */
     bool orphans_may_stay;            /* a replica may have led before it had cut them */
     bool mirror_stopped;              /* for good, so the operator deletes its topic */
+    /* Records that compaction was allowed to remove, by what an unclean election has lost. */
+    VEC(struct lost_cause) lost_causes;
     int64_t *counters;
     char *failure;
 };
@@ -260,6 +269,8 @@ void compaction_plan(struct world *w);
 void compaction_step(struct node *node);
 void compaction_stop(struct node *node);
 bool compaction_may_remove(struct cluster *c, int64_t offset);
+/* An unclean election is about to end the history at `end`. */
+void compaction_note_loss(struct cluster *c, int64_t end);
 /* Whether a later record with its key lets the record go. */
 bool compaction_may_replace(const struct cluster *c, int64_t offset);
 /* present[offset] tells which records from `from` to `end` a copy has. */
