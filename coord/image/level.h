@@ -170,6 +170,9 @@
  * are not valid. */
 #define LEVEL_SCHEMA_DETAILS 6
 
+/* A mirror's leader may let the lost range begin earlier, and move the mirror end of a failback. */
+#define LEVEL_MIRROR_CORRECTIONS 6
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

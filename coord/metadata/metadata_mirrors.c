@@ -438,6 +438,23 @@ enum error_code apply_copy_offsets(struct apply *a, const struct copy_offsets *c
                                                          : apply_commit_offsets(a, &c->commit);
 }
 
+/* After a failback, the source may turn out to have more of this cluster's former records. */
+static bool raises_end(const struct image *img, const struct image_topic *topic,
+                       const struct mirror_note *n)
+{
+    struct mirror_partition m = topic_mirror_partition(topic, n->partition);
+    return level_of(img) >= LEVEL_MIRROR_CORRECTIONS && topic_is_mirrored(topic) && m.cuts &&
+           n->offset >= m.end_offset && n->epoch >= m.end_epoch && n->epoch < m.own_epoch;
+}
+
+static bool loses_more(const struct image *img, const struct mirror_partition *m,
+                       const struct mirror_note *n)
+{
+    return n->end_offset > m->lost_end_offset ||
+           (level_of(img) >= LEVEL_MIRROR_CORRECTIONS && n->end_offset == m->lost_end_offset &&
+            n->offset < m->lost_offset);
+}
+
 static enum error_code check_note(const struct image *img, const struct mirror_note *n)
 {
     const struct image_topic *topic = image_find_topic_by_id(img, n->topic_id);
@@ -455,7 +472,8 @@ static enum error_code check_note(const struct image *img, const struct mirror_n
         valid =
             follows && n->offset >= 0 && n->offset < n->end_offset && n->end_offset < INT64_MAX / 2;
     else if (n->kind == MIRROR_NOTE_END)
-        valid = topic->mirror->state == MIRROR_PROMOTED && n->offset >= 0 && n->epoch >= -1;
+        valid = (topic->mirror->state == MIRROR_PROMOTED || raises_end(img, topic, n)) &&
+                n->offset >= 0 && n->epoch >= -1;
     else if (n->kind == MIRROR_NOTE_HOLD)
         valid = n->offset >= -1;
     return valid ? ERR_NONE : ERR_INVALID_REQUEST;
@@ -474,7 +492,7 @@ static void note_take(struct apply *a, const struct mirror_note *n)
             offsets_lower(a, topic, n->partition, n->offset);
         if (n->offset < m->lost_end_offset) /* the source will use these offsets again */
             m->lost_offset = m->lost_end_offset = 0;
-    } else if (n->kind == MIRROR_NOTE_LOST && n->end_offset > m->lost_end_offset) {
+    } else if (n->kind == MIRROR_NOTE_LOST && loses_more(a->m->img, m, n)) {
         bool joins = m->lost_end_offset > 0 && n->offset <= m->lost_end_offset;
         m->lost_offset = joins ? MIN(n->offset, m->lost_offset) : n->offset;
         m->lost_end_offset = n->end_offset;

@@ -15,17 +15,19 @@
  * 1. Another copy is known. Either the store has the record: TIER_TAIL, and what STORE_* and a
  *    tiered follower that starts over drop below the store's end. Or the leader has the record, or
  *    what replaced it in a compaction, and this follower copies the log again: LEADER_PURGED,
- *    TIER_OFF, and OUT_OF_RANGE for a follower that lacks the beginning of the log. A member of the
- *    ISR or ELR must not copy again, because it could be elected in the middle. The table refuses
- *    the first two reasons in the ISR. It does not ask about the ELR, because the evidence does not
- *    reach an eligible replica that has its records. LEADER_PURGED needs a log that lacks committed
- *    records (but see 4). The leader causes the other two only outside the ISR, and while that has
- *    min.insync.replicas members; the ELR is empty then.
+ *    TXN_COMPACTED, TIER_OFF, and OUT_OF_RANGE for a follower that lacks the beginning of the log.
+ *    A member of the ISR or ELR must not copy again, because it could be elected in the middle. The
+ *    table refuses the first three reasons in the ISR. It does not ask about the ELR, because the
+ *    evidence does not reach an eligible replica that has its records. LEADER_PURGED and
+ *    TXN_COMPACTED need a log that lacks a committed tombstone or marker (but see 3 and 4). The
+ *    leader causes the other two only outside the ISR, and while that has min.insync.replicas
+ *    members; the ELR is empty then.
  * 2. It is deleted already: it is below the leader's log start (OUT_OF_RANGE).
  * 3. The leader lacks it (DIVERGED, OUT_OF_RANGE, STORE_*). That takes an unclean election, a crash
  *    of all copies with write.caching, or disks that lost what they had synced. The follower gives
  *    way, also in the ISR or ELR, or the partition would have no service. If compaction has passed
  *    the place of the cut, the whole log goes, because it may lack the values that are valid again.
+ *    A follower does not always know that, for example after a crash, and then lacks those values.
  * 4. The partition is a mirror's copy, and its source has another history: after a failover
  *    (MIRROR_END), after a loss there (SOURCE_LOST), or where it deleted records before they were
  *    copied (LOST_RANGE, OTHER_BATCH). Or a compacted copy has to be made again (SOURCE_PURGED,
@@ -43,7 +45,8 @@
  *   dropped without a copy.
  * - The other rows keep nothing. Nor does an emptied log keep what is below the cut's offset, which
  *   is deleted or in the store.
- * - A partition has two such folders at most. A third replaces the smaller one.
+ * - A mirror's folders all stay, except those of SOURCE_PURGED and COMPACTED. Of the others, a
+ *   partition has two at most. A third replaces the smaller one.
  *
  * Each cut rests on evidence: an answer of the leader of the present epoch, or of the source; the
  * store's head; or the metadata. Suspicion is none, and time only for SOURCE_PURGED: no source
@@ -83,6 +86,8 @@
 #include "replication/partition/cut.h"
 
 #include "proto/base/logging.h"
+#include "replication/log/log_doubt.h"
+#include "replication/log/log_parts.h"
 #include "replication/log/log_tail.h"
 #include "replication/log/recovery/log_aside.h"
 #include "replication/partition/partition_holds.h"
@@ -119,6 +124,19 @@ struct cut cut_to_start_over(const struct partition *p, enum cut_reason reason, 
         cut.start_offset = MIN(offset, p->tier.start_offset);
     }
     return cut;
+}
+
+/* The cleaned offset does not tell it, because that moves only when a round has ended, and falls
+ * back in a crash. But a round reads only closed segments. Nothing tells which records another
+ * replica went by, whose compacted log this one has copied. */
+int64_t cut_compaction_used_end(const struct partition *p)
+{
+    int64_t cleaned = log_cleaned_offset(p->log);
+    if (!p->config.log.compact_enabled && cleaned == 0)
+        return 0;
+    if (log_has_copied_compacted(p->log))
+        return INT64_MAX;
+    return MAX(cleaned, log_active_segment(p->log)->base_offset);
 }
 
 static int64_t end_after(const struct cut *cut)

@@ -29,6 +29,9 @@ const char *cut_refusal(const struct partition *p, const struct cut *cut);
  *   ERR_KAFKA_STORAGE_ERROR */
 enum error_code partition_cut(struct partition *p, const struct cut *cut,
                               struct partition_effects *fx) MUST_CHECK;
+/* No record from this offset on has made compaction remove an older one. A cut below it may leave a
+ * log that lacks values which are valid again. */
+int64_t cut_compaction_used_end(const struct partition *p);
 /* The cut for a follower whose log has nothing in common with the leader's from `offset` on, and
  * needs nothing before it. A tiered one begins below the store's end, so that the leader sends it
  * to the tail, with the producers' state. */

@@ -9,24 +9,61 @@
 /* A mirror takes no higher offset from its source. */
 #define BEYOND_ALL_LOGS (INT64_MAX / 4 * 3)
 
+static bool is_or_was_mirrored(const struct partition *p)
+{
+    return partition_is_mirrored(p) || p->state.mirror.own_epoch > 0;
+}
+
+/* A log was compared before it got records of this cluster. */
+static bool compares_batches(const struct partition *p)
+{
+    return is_or_was_mirrored(p) && !mirror_has_own_records(p);
+}
+
+/* The first transaction of step 3 that begins at or after `offset`; INT64_MAX: there is none. */
+static int64_t next_open(const struct partition *p, int64_t offset)
+{
+    const struct producers *ps = log_producers(p->log);
+    if (!p->config.log.compact_enabled || !(compares_batches(p) || p->config.unclean_elections))
+        return INT64_MAX;
+    FOR_EACH (txn, ps->txns.items, (ptrdiff_t)ps->txns.count)
+        if (txn->last_offset < 0 && txn->first_offset >= offset)
+            return txn->first_offset;
+    return INT64_MAX;
+}
+
+/* The first offset of step 2 from `offset` on; INT64_MAX: there is none. */
+static int64_t next_batch(const struct partition *p, int64_t offset)
+{
+    const struct partition_mirroring *m = &p->state.mirror;
+    int64_t from = p->compare.batches_offset;
+    if (!compares_batches(p))
+        return INT64_MAX;
+    return MAX(offset, offset < m->lost_end_offset ? MIN(from, m->lost_offset) : from);
+}
+
 static int64_t next_offset(const struct partition *p)
 {
-    return MAX(p->compare.offset, log_start_offset(p->log));
+    int64_t offset = MAX(p->compare.offset, log_start_offset(p->log));
+    return MIN(next_open(p, offset), next_batch(p, offset));
 }
 
 void partition_compare_begin(struct partition *p)
 {
-    p->compare = (struct partition_compare){COMPARE_DONE, p->high_watermark - 1};
-    if (!partition_is_mirrored(p) && p->state.mirror.own_epoch == 0)
-        return;
-    if (partition_is_mirrored(p) ||
-        log_epoch_at(p->log, next_offset(p)) < p->state.mirror.own_epoch)
+    p->compare = (struct partition_compare){COMPARE_DONE, .batches_offset = p->high_watermark - 1};
+    if (partition_is_mirrored(p) || next_offset(p) < log_end_offset(p->log))
         p->compare.step = COMPARE_EPOCHS;
 }
 
+/* The cut may have opened transactions again, or removed all records of this cluster. */
 void partition_compare_after_cut(struct partition *p)
 {
-    p->compare.offset = MIN(p->compare.offset, log_end_offset(p->log) - 1);
+    struct partition_compare *c = &p->compare;
+    int64_t end = log_end_offset(p->log);
+    c->batches_offset = MIN(MAX(c->batches_offset, c->offset), end - 1);
+    c->offset = 0;
+    if (c->step == COMPARE_DONE && p->role == PARTITION_FOLLOWER && next_offset(p) < end)
+        c->step = COMPARE_EPOCHS;
 }
 
 bool partition_compare_position(const struct partition *p, int64_t *fetch_offset,
@@ -42,11 +79,14 @@ bool partition_compare_position(const struct partition *p, int64_t *fetch_offset
         *last_fetched_epoch = latest;
         return true;
     }
-    if (mirror_has_own_records(p)) /* it was compared before it got them */
-        return false;
     *fetch_offset = offset;
     *last_fetched_epoch = offset > log_start_offset(p->log) ? log_epoch_at(p->log, offset - 1) : -1;
     return true;
+}
+
+bool partition_is_comparing(const struct partition *p)
+{
+    return partition_compare_position(p, &(int64_t){0}, &(int32_t){0});
 }
 
 /* --- Batches --- */
@@ -77,10 +117,13 @@ static bool differ(const struct batch_header *a, const struct batch_header *b)
 }
 
 struct walk {
+    const struct partition *p;
+    int64_t offset;           /* this log was seen up to here */
     struct slice rest, batch; /* of the leader */
     struct batch_header theirs;
     int64_t end_offset;   /* of the leader's batches so far */
     int64_t other_offset; /* where the logs differ; -1: nowhere */
+    enum cut_reason reason;
 };
 
 static bool walk_on(struct walk *w)
@@ -97,39 +140,45 @@ static int see_own(void *arg, const struct log_found *found)
 {
     struct walk *w = arg;
     const struct batch_header *ours = &found->header;
-    while (w->theirs.base_offset <= batch_last_offset(ours)) {
-        if (w->end_offset > ours->base_offset && differ(ours, &w->theirs)) {
-            w->other_offset = MIN(ours->base_offset, w->theirs.base_offset);
-            return 1;
-        }
-        if (w->end_offset > batch_next_offset(ours))
-            break;
+    int64_t open = next_open(w->p, w->offset);
+    w->offset = batch_next_offset(ours);
+    /* Compaction has gone by a marker that is cut if this log lacks the batch, too. */
+    while (open >= ours->base_offset && w->end_offset <= ours->base_offset)
         if (!walk_on(w))
             return 1;
+    bool lacks = w->theirs.base_offset > batch_last_offset(ours);
+    if (open < ours->base_offset || (open == ours->base_offset && lacks)) {
+        w->other_offset = open;
+        w->reason = CUT_TXN_COMPACTED;
+        return 1;
     }
-    return 0;
+    if (lacks || !compares_batches(w->p) || !differ(ours, &w->theirs))
+        return 0;
+    w->other_offset = MIN(ours->base_offset, w->theirs.base_offset);
+    w->reason = CUT_OTHER_BATCH;
+    return 1;
 }
 
 enum error_code partition_compare_records(struct partition *p, int64_t offset, struct slice records,
                                           int64_t wall_ms, struct partition_effects *fx)
 {
-    struct walk w = {.rest = records, .other_offset = -1};
+    struct walk w = {p, offset, .rest = records, .other_offset = -1};
     if (!walk_on(&w))
         return ERR_NONE;
-    /* An answer that begins after the log's end is taken on a thread that must not read. */
-    int err = w.theirs.base_offset < log_end_offset(p->log)
-                  ? log_each_header(p->log, offset, see_own, &w)
-                  : 0;
-    if (err < 0)
-        return log_read_error(p->log, "compare with the leader", err);
+    int read_err = log_each_header(p->log, offset, see_own, &w);
+    if (read_err < 0)
+        return log_read_error(p->log, "compare with the leader", read_err);
     if (w.other_offset < 0) {
         p->compare.offset = MAX(p->compare.offset, w.end_offset);
         return ERR_NONE;
     }
     if (!batch_crc_matches(w.batch))
         return ERR_CORRUPT_MESSAGE;
-    p->compare.offset = w.other_offset;
-    return follower_cut_back(p, CUT_OTHER_BATCH, w.other_offset, wall_ms, fx);
+    enum error_code err = follower_cut_back(p, w.reason, w.other_offset, wall_ms, fx);
+    /* The leader has the markers that went with that transaction, and sends them again. */
+    if (err == ERR_NONE && w.reason == CUT_TXN_COMPACTED)
+        p->compare.step = COMPARE_DONE;
+    return err;
 }
 
 /* --- Answers --- */
@@ -150,7 +199,7 @@ bool partition_compare_takes(struct partition *p, const struct fetched *answer, 
                              enum error_code *err, struct partition_effects *fx)
 {
     *err = ERR_NONE;
-    if (!partition_compare_position(p, &(int64_t){0}, &(int32_t){0})) {
+    if (!partition_is_comparing(p)) {
         p->compare.step = COMPARE_DONE;
         return false;
     }

@@ -10,7 +10,15 @@
  *    ends, and counts no position. The follower truncates as usual, until its log is not longer.
  * 2. It fetches what it has, from the last batch below its high watermark on, and compares the
  *    headers. At the first difference it cuts, and compares the batch before. That start is early
- *    enough, because a range that replaces committed records reaches beyond all of them.
+ *    enough, because a range that replaces committed records reaches beyond all of them. An
+ *    unclean leader may have missed that, so the range that the metadata names is compared, too.
+ * 3. In a compacted topic, it also fetches the first batch of each transaction that it has open,
+ *    and cuts there if the leader lacks that batch. A leader that has copied a compacted log may
+ *    lack a transaction's records, and a failover or an unclean election may come before it has the
+ *    marker. It would never end that transaction. So this step is also taken in a topic without a
+ *    mirror that allows unclean elections.
+ *
+ * Steps 2 and 3 go together, in the order of the offsets.
  *
  * So it tells only positions that it has compared, and gives up only what the leader was seen to
  * have replaced. These are ordinary fetches, which a leader of any release answers.
@@ -23,12 +31,15 @@
 
 struct partition_compare {
     enum { COMPARE_DONE, COMPARE_EPOCHS, COMPARE_BATCHES } step;
-    int64_t offset; /* the logs are equal below it */
+    int64_t offset;         /* nothing below it is left to compare */
+    int64_t batches_offset; /* where step 2 begins */
 };
 
 /* Call it when a follower's leader epoch has begun. */
 void partition_compare_begin(struct partition *p);
 void partition_compare_after_cut(struct partition *p);
+/* Whether the leader's next answer may be compared with the log. That waits for the disk. */
+bool partition_is_comparing(const struct partition *p);
 /* Returns false if nothing is left to compare. Otherwise it sets the position of the next fetch. */
 bool partition_compare_position(const struct partition *p, int64_t *fetch_offset,
                                 int32_t *last_fetched_epoch);

@@ -83,11 +83,15 @@ static enum error_code start_over(struct partition *p, enum cut_reason reason, i
 }
 
 /* Deleted records stay deleted. And compaction may have removed records below `offset` because of
- * newer ones, which go now. That happens only after an unclean election, or in a mirror. */
+ * newer ones, which go now. That happens only after an unclean election, or in a mirror. A
+ * replica that no election counts on begins anew already if compaction may have done so. */
 enum error_code follower_cut_back(struct partition *p, enum cut_reason reason, int64_t offset,
                                   int64_t wall_ms, struct partition_effects *fx)
 {
-    if (offset < MAX(log_start_offset(p->log), log_cleaned_offset(p->log)))
+    bool lost = reason == CUT_DIVERGED && offset < p->high_watermark &&
+                !partition_node_in(p->state.isr, p->state.isr_count, p->node_id);
+    int64_t used_end = lost ? cut_compaction_used_end(p) : log_cleaned_offset(p->log);
+    if (offset < MAX(log_start_offset(p->log), used_end))
         return start_over(p, reason, log_start_offset(p->log), fx);
     return truncate_to(p, reason, MIN(offset, log_end_offset(p->log)), wall_ms, fx);
 }

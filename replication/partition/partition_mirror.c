@@ -62,6 +62,14 @@ static bool is_empty(const struct partition *p)
     return log_start_offset(p->log) == log_end_offset(p->log) && !partition_tier_has_records(p);
 }
 
+/* The history of a copy goes on in the store, also if the disk has forgotten its epochs. */
+static int32_t last_epoch(const struct partition *p)
+{
+    int32_t epoch = log_latest_epoch(p->log, NULL);
+    bool stored = partition_tier_has_records(p) && log_end_offset(p->log) == p->tier.end_offset;
+    return epoch < 0 && stored ? p->tier.last_epoch : epoch;
+}
+
 static struct mirror_position position(const struct partition *p)
 {
     int64_t end = log_end_offset(p->log), from = p->state.mirror.lost_end_offset;
@@ -72,10 +80,7 @@ static struct mirror_position position(const struct partition *p)
     if (end > 0 && end == p->state.mirror.lost_end_offset) /* the last epoch is a filler's */
         return (struct mirror_position){end, -1};
     /* An empty log has nothing that could differ, but may know an epoch that the source forgot. */
-    int32_t epoch = log_latest_epoch(p->log, NULL);
-    if (partition_tier_has_records(p) && end == p->tier.end_offset && epoch < 0)
-        epoch = p->tier.last_epoch;
-    return (struct mirror_position){end, is_empty(p) ? -1 : epoch};
+    return (struct mirror_position){end, is_empty(p) ? -1 : last_epoch(p)};
 }
 
 /* Followers see that the log was emptied only as long as it is empty. Those outside the ISR learn
@@ -124,13 +129,15 @@ static enum error_code diverged(struct partition *p, const struct fetched *answe
                                 struct mirror_need *need)
 {
     int32_t epoch;
-    int64_t end, start;
+    int64_t end;
     log_epoch_end(p->log, answer->diverging_epoch, &epoch, &end);
+    if (end < 0 && partition_tier_has_records(p))
+        partition_tier_epoch_end(p, answer->diverging_epoch, &epoch, &end);
     int64_t offset =
         epoch == answer->diverging_epoch ? MIN(end, answer->diverging_end_offset) : end;
     if (end < 0)
         offset = MIN(log_start_offset(p->log), answer->diverging_end_offset);
-    bool nothing = offset >= log_end_offset(p->log) && log_latest_epoch(p->log, &start) == epoch;
+    bool nothing = offset >= log_end_offset(p->log) && last_epoch(p) == epoch;
     if (answer->diverging_end_offset < 0 || nothing)
         return ERR_CORRUPT_MESSAGE;
     need_cut(p, NEED_CUT, offset, answer->log_start_offset, need);
@@ -155,9 +162,21 @@ static bool is_valid(const struct batch_header *h, struct slice batch)
 struct sound {
     struct slice records;
     int64_t base_offset, max_timestamp;
-    bool thinned; /* compaction has removed records */
+    bool thinned;           /* compaction has removed records */
+    struct mirror_need end; /* what has to be done before they are appended */
     enum error_code err;
 };
+
+/* Rule 7: whether the cut of a failback would remove this batch again. */
+static void end_cover(const struct partition_mirroring *m, const struct batch_header *h,
+                      struct mirror_need *need)
+{
+    int32_t epoch = m->end_epoch >= 0 ? MAX(m->end_epoch, h->leader_epoch) : -1;
+    int64_t offset = MAX(m->end_offset, batch_next_offset(h));
+    if (m->cuts && m->corrects && h->leader_epoch >= 0 && h->leader_epoch < m->own_epoch &&
+        (offset > m->end_offset || epoch > m->end_epoch))
+        *need = (struct mirror_need){.kind = NEED_END, .epoch = epoch, .offset = offset};
+}
 
 static struct sound sound_of(const struct partition *p, int64_t offset,
                              const struct fetched *answer, struct mirror_need *need)
@@ -185,6 +204,7 @@ static struct sound sound_of(const struct partition *p, int64_t offset,
             *need = (struct mirror_need){.kind = NEED_EPOCH, .epoch = h.leader_epoch};
             break;
         }
+        end_cover(&p->state.mirror, &h, &s.end);
         s.base_offset = s.records.size == 0 ? h.base_offset : s.base_offset;
         s.thinned = s.thinned || h.base_offset > offset || h.records_count <= h.last_offset_delta;
         s.max_timestamp = MAX(s.max_timestamp, h.max_timestamp);
@@ -256,7 +276,7 @@ static enum error_code fill(struct partition *p, int64_t end_offset, int64_t wal
 {
     struct buffer batches = {0};
     int64_t offset = log_end_offset(p->log);
-    int32_t epoch = log_latest_epoch(p->log, NULL);
+    int32_t epoch = last_epoch(p);
     if (p->state.mirror.cuts && end_offset > p->state.mirror.end_offset) /* or it is cut again */
         epoch = MAX(epoch, p->state.mirror.own_epoch);
     const struct producers *ps = log_producers(p->log);
@@ -287,6 +307,7 @@ static enum error_code fill(struct partition *p, int64_t end_offset, int64_t wal
 static enum error_code approach(struct partition *p, int64_t asked, int64_t base_offset,
                                 int64_t wall_ms, struct mirror_need *need)
 {
+    const struct partition_mirroring *m = &p->state.mirror;
     int64_t end = log_end_offset(p->log), to = MIN(asked, base_offset);
     if (is_empty(p))
         p->mirror.begun_offset = asked; /* that may be within the first batch */
@@ -298,6 +319,9 @@ static enum error_code approach(struct partition *p, int64_t asked, int64_t base
         *need = (struct mirror_need){.kind = NEED_HISTORY, .offset = end};
     else if (to - end > FILLED_MAX)
         need_cut(p, NEED_ANEW, to, to, need);
+    else if (end < m->lost_offset && m->corrects)
+        *need = (struct mirror_need){
+            .kind = NEED_LOST, .offset = end, .end_offset = m->lost_end_offset};
     else if (to - end < open_count(p) && log_start_offset(p->log) < end)
         need_room(p, to, need);
     else
@@ -315,6 +339,8 @@ static enum error_code append(struct partition *p, int64_t asked, const struct f
     enum error_code err = ERR_NONE;
     if (s.thinned && is_stale(p, answer->leader_epoch, wall_ms))
         need_cut(p, NEED_ANEW, answer->high_watermark, answer->log_start_offset, need);
+    else if (s.end.kind != NEED_NOTHING)
+        *need = s.end;
     else if (s.records.size > 0 || answer->high_watermark == asked)
         err = approach(p, asked, s.records.size > 0 ? s.base_offset : asked, wall_ms, need);
     if (err != ERR_NONE || need->kind != NEED_NOTHING)

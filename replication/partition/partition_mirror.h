@@ -16,6 +16,9 @@
  * 6. A failback may cut the marker of a transaction whose records the new source has deleted. If
  *    this log keeps them longer, its last batches below the source's start count as lost, so that
  *    rule 3 ends the transaction.
+ * 7. Every replica acts on the mirror end and the lost range in each leader epoch. So the metadata
+ *    is corrected before the log gets what contradicts them. The source of a failback may have more
+ *    of our former records after an unclean election, and a new leader may end before the range.
  *
  * Lock: the partition's.
  */
@@ -41,6 +44,7 @@ enum mirror_need_kind {
     NEED_CUT,    /* have a new leader epoch begun; the log then ends at `offset` */
     NEED_ANEW,   /* likewise; the log is then empty */
     NEED_LOST,   /* have the metadata note that [offset, end_offset) is lost */
+    NEED_END,    /* have the mirror end raised to `offset` and `epoch` */
     NEED_START,  /* ask the source where its log starts, for partition_mirror_started() */
     NEED_BEGIN,  /* call partition_mirror_begin() with `offset`, which waits for the disk */
     NEED_FORMAT, /* give up: the caller could not convert the old message at `offset` */

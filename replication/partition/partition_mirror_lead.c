@@ -8,6 +8,7 @@
 #include "replication/log/log_parts.h"
 #include "replication/log/log_purges.h"
 #include "replication/log/log_txn.h"
+#include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_purges.h"
 #include "replication/partition/partition_tier.h"
@@ -77,33 +78,13 @@ static int note_first_batch(void *arg, const struct log_found *found)
 }
 
 /* Whether the log still has the batch that this producer wrote before `next`, which is cut. */
-static bool has_batch_before(struct log *log, const struct batch_header *next)
+static bool has_batch_before(struct log *log, const struct batch_header *next, int64_t used_end)
 {
     int64_t last = log_producer_last_offset(log, next->producer_id);
     struct batch_header h;
-    return next->base_sequence == 0 || last >= log_cleaned_offset(log) ||
+    return next->base_sequence == 0 || last >= used_end ||
            (last >= 0 && log_find_header(log, last, &h) > 0 && h.producer_id == next->producer_id &&
             batch_last_sequence(&h) == next->base_sequence - 1);
-}
-
-/* Returns 1 at the first batch after a gap, or with fewer records than offsets. */
-static int find_thinned(void *arg, const struct log_found *found)
-{
-    const struct batch_header *h = &found->header;
-    int64_t *next_offset = arg;
-    bool thinned =
-        h->base_offset > *next_offset || (h->records_count <= h->last_offset_delta &&
-                                          !(mirror_is_filler(h) && h->base_timestamp >= 0));
-    *next_offset = batch_next_offset(h);
-    return thinned;
-}
-
-/* Whether another replica had compacted what this one has copied and not compacted yet. The log
- * does not tell which later records that other one went by. */
-static bool has_copied_compacted(const struct partition *p)
-{
-    int64_t from = MAX(log_cleaned_offset(p->log), log_start_offset(p->log));
-    return p->config.log.compact_enabled && log_each_header(p->log, from, find_thinned, &from) != 0;
 }
 
 /* Compaction may have removed older values in favor of records that are cut, or whose commit is
@@ -112,18 +93,20 @@ static bool has_copied_compacted(const struct partition *p)
 static enum error_code cut_or_empty(struct partition *p, struct cut cut, int64_t start_offset,
                                     const char *event, struct partition_effects *fx)
 {
-    int64_t cleaned = log_cleaned_offset(p->log);
+    int64_t used_end = cut_compaction_used_end(p);
     struct first_batches first = {0};
-    bool whole = cut.offset >= MAX(cleaned, log_start_offset(p->log));
-    if (whole && cleaned > log_start_offset(p->log))
+    bool whole = cut.offset >= MAX(used_end, log_start_offset(p->log));
+    if (whole && used_end > log_start_offset(p->log))
         whole = log_each_header(p->log, cut.offset, note_first_batch, &first) == 0;
     enum error_code err = cut_off(p, cut, event, fx);
-    whole = whole && err == ERR_NONE && producers_first_open(log_producers(p->log)) >= cleaned &&
-            !has_copied_compacted(p);
+    whole = whole && err == ERR_NONE && producers_first_open(log_producers(p->log)) >= used_end;
     FOR_EACH (h, first.list.items, (ptrdiff_t)first.list.count)
-        whole = whole && has_batch_before(p->log, h);
+        whole = whole && has_batch_before(p->log, h, used_end);
     map_deinit(&first.seen);
     vec_deinit(&first.list);
+    /* The cut has taken a batch that begins before the start of an empty store. */
+    if (err == ERR_NONE && log_end_offset(p->log) < partition_fixed_end(p))
+        return anew(p, cut.reason, partition_fixed_end(p), fx);
     if (err != ERR_NONE || whole || !partition_is_mirrored(p) || log_size_bytes(p->log) == 0)
         return err;
     return anew(p, CUT_COMPACTED, MIN(start_offset, cut.offset), fx);
@@ -337,26 +320,33 @@ enum error_code mirror_check_append(const struct partition *p, const struct batc
     return soon ? ERR_NOT_ENOUGH_REPLICAS : ERR_NONE; /* clients try again after this one */
 }
 
-static bool is_in_log(struct log *log, const struct batch_header *h, int64_t offset)
+/* The producers' state has the newest time of a batch, also if only the store has that batch. After
+ * a compaction, that may be the time of any of its records. With LogAppendTime, a batch's times
+ * reach from its making until now. Both still tell it from one that was made later. */
+static bool has_its_time(const struct partition *p, const struct batch_header *h, int64_t offset)
 {
-    struct batch_header found;
-    return offset >= log_first_base_offset(log) && log_find_header(log, offset, &found) > 0 &&
-           found.base_offset == offset && found.base_timestamp == h->base_timestamp;
-}
-
-/* The producers' state has the newest time of a batch, also if only the store has that batch, or
- * compaction has changed its header. That time is one of its records', and so tells it from a batch
- * that another producer made later. With LogAppendTime the batch's times reach from its making
- * until now, which tells less. So its header decides then, if the log has that. */
-static bool has_its_time(const struct log *log, const struct batch_header *h, int64_t offset)
-{
-    const struct producer *of = map_find(&log_producers(log)->by_id, MAP_KEY(h->producer_id));
-    if (batch_is_log_append_time(h) && offset >= log_first_base_offset(log))
-        return false;
+    const struct producer *of = map_find(&log_producers(p->log)->by_id, MAP_KEY(h->producer_id));
+    bool exact = !p->config.log.compact_enabled && !batch_is_log_append_time(h);
     FOR_EACH (known, of->batches, of->batches_count)
         if (known->base_offset == offset)
-            return known->timestamp >= h->base_timestamp && known->timestamp <= h->max_timestamp;
+            return known->timestamp >= (exact ? h->max_timestamp : h->base_timestamp) &&
+                   known->timestamp <= h->max_timestamp;
     return false;
+}
+
+/* Whether `h` repeats the batch at `offset`. Its header tells best, while the log has that. */
+static bool repeats(const struct partition *p, const struct batch_header *h, int64_t offset)
+{
+    struct batch_header found;
+    if (offset < log_first_base_offset(p->log) || log_find_header(p->log, offset, &found) <= 0 ||
+        found.base_offset != offset)
+        return has_its_time(p, h, offset);
+    bool begins_alike = found.base_timestamp == h->base_timestamp;
+    if (batch_is_log_append_time(h))
+        return begins_alike;
+    if (found.records_count <= found.last_offset_delta || batch_has_delete_horizon(&found))
+        return begins_alike || has_its_time(p, h, offset);
+    return begins_alike && found.max_timestamp == h->max_timestamp;
 }
 
 /* A producer's first batch for a partition has sequence number 0. One that has moved here from the
@@ -369,8 +359,7 @@ bool mirror_is_other_producer(struct partition *p, const struct batch_header *h,
         MUTANT(MUTANT_MIRROR_TRUSTS_STATE))
         return false;
     if (check == PRODUCER_DUPLICATE)
-        return duplicate_offset < own && !has_its_time(p->log, h, duplicate_offset) &&
-               !is_in_log(p->log, h, duplicate_offset);
+        return duplicate_offset < own && !repeats(p, h, duplicate_offset);
     return log_producer_last_offset(p->log, h->producer_id) < own &&
            log_txn_marker(p->log, h->producer_id) < own;
 }

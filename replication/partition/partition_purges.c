@@ -87,9 +87,11 @@ enum error_code purges_follow(struct partition *p, const struct fetched *answer,
         return ERR_NONE;
     enum error_code err = ERR_NONE;
     p->copy.begun = false;
-    /* A mirror counts records as purged before it has them. Members of the ISR began anew then. */
-    bool current =
-        is_or_was_mirrored(p) && partition_node_in(p->state.isr, p->state.isr_count, p->node_id);
+    /* A mirror counts records as purged before it has them, and a copy keeps the count of a leader
+     * that an unclean election has replaced. A member of the ISR lacks none of those that count.
+     * The watermark proves that it is still one, because its metadata may be old. */
+    bool current = end >= answer->high_watermark &&
+                   partition_node_in(p->state.isr, p->state.isr_count, p->node_id);
     if (!current && (log_start_offset(p->log) < end || end > answer->log_start_offset)) {
         struct cut cut = {CUT_LEADER_PURGED, .empties = true,
                           .start_offset = answer->log_start_offset};

@@ -1,6 +1,7 @@
 /* See purges.h. */
 #include "replication/replicas/purges.h"
 
+#include "replication/partition/partition_compare.h"
 #include "replication/partition/partition_purges.h"
 #include "replication/replicas/mending.h"
 #include "replication/replicas/replicas_internal.h"
@@ -14,6 +15,7 @@ bool replica_may_be_cut(struct replica *r, const struct fetched *answer, struct 
     mutex_lock(&r->lock);
     const struct log *log = replica_log(r);
     bool may = log != NULL && ((known && first.base_offset < log_end_offset(log)) ||
+                               partition_is_comparing(r->partition) ||
                                purges_begin_copy(r->partition, answer, purges));
     may = may || loan_hides(ENTRY(r)); /* that is not known now */
     mutex_unlock(&r->lock);

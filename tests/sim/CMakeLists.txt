@@ -151,6 +151,11 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_partition 1798615762101,       only the source's store has the place where a mirror's
 #                 1798616484254        history differs
 #   sim_partition 1798617476394        a failback reopens a transaction that the source lacks
+#   sim_partition 1798617474918        a replica has purged a tombstone before the tier began
+#   sim_partition 5003478              a failback cuts what an unfinished compaction has gone by
+#   sim_partition 5014877              a cut takes a batch across the start of an empty store
+#   sim_partition 5018138              an unclean leader has filled a lost range by itself
+#   sim_partition 5035102              only a mirror's store has the place where its history differs
 #   sim_flush 1798547838054            a full disk tears the journal's header
 #   sim_flush 1798547838539            a truncation syncs a file whose flush has just failed
 #   sim_quorum 100086                  a node is sent entries that it has only in its snapshot
@@ -164,7 +169,9 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_quorum-1810000002676 sim_flush-1798547838054 sim_flush-1798547838539
              sim_partition-2372 sim_partition-1798614634354 sim_partition-1798616484050
              sim_partition-1798616486714 sim_partition-1798616487197 sim_partition-1798615762101
-             sim_partition-1798616484254 sim_partition-1798617476394)
+             sim_partition-1798616484254 sim_partition-1798617476394
+             sim_partition-1798617474918 sim_partition-5003478 sim_partition-5014877
+             sim_partition-5018138 sim_partition-5035102)
   string(REPLACE "-" ";" both ${pair})
   list(GET both 0 program)
   list(GET both 1 seed)
@@ -180,17 +187,6 @@ function(known_to_fail program seed reason)
   set_tests_properties(${program}_known_to_fail_${seed} PROPERTIES LABELS sim TIMEOUT 120
                        PASS_REGULAR_EXPRESSION "seed ${seed} failed: t=[0-9]+ ms: ${reason}\n")
 endfunction()
-# A follower has the records of a transaction that the leader's compacted copy lacks. The marker is
-# lost in an unclean election, or not copied before a failover. The promoted leader ends only the
-# transactions that it knows, so this one stays open on the follower until that leads.
-known_to_fail(sim_partition 1798616485543 "a replica has an open transaction")
-known_to_fail(sim_partition 1798617479315 "a replica has an open transaction")
-# An unclean election chooses a replica that has records of the former source after the mirror end.
-# The former source copies them after its failback, and cuts them again in each leader epoch.
-known_to_fail(sim_partition 1798617474783 "A1 is in the ISR, and lacks the committed offset 289")
-# A replica purges a tombstone before the tier is switched on, and one that has not uploads the log.
-# The first then serves an older record of that key from the store, and its own log after that.
-known_to_fail(sim_partition 1798617474918 "B1 has offset 28 without the tombstone at 65")
 
 # The simulation must find each mutant; the arguments are mutant-seed pairs. The seed is tried
 # first. After a code change it may miss, so others are tried then (tests/sim/mutants prints them).

@@ -65,7 +65,12 @@ static void follower_take(struct node *node)
         node->agreed_epoch = -1;
     if (err == ERR_NONE && !fx.cut)
         err = partition_fetched(p, &f->answer, node->w->now_ms, &fx);
-    if (f->answer.error_code == ERR_NONE && p->role == PARTITION_FOLLOWER)
+    /* The table refuses to let it copy again while its metadata has it in the ISR. It asks
+     * again. */
+    bool waits = err == ERR_OPERATION_NOT_ATTEMPTED &&
+                 partition_node_in(p->state.isr, p->state.isr_count, node->id) &&
+                 (!in_isr(node) || partition_is_comparing(p));
+    if (f->answer.error_code == ERR_NONE && p->role == PARTITION_FOLLOWER && !waits)
         node_expect(node, err, "appends as a follower");
     if (fx.cut)
         trace(node->w, "%s goes from %lld to %lld, error %d", node->name, (long long)end,

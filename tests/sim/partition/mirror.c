@@ -51,6 +51,9 @@ static void need_serve(struct node *node, struct mirror_need need)
                                         .offset = need.offset,
                                         .end_offset = need.end_offset});
         COUNT(w, losses, 1);
+    } else if (need.kind == NEED_END) {
+        note(node, (struct mirror_note){
+                       .kind = MIRROR_NOTE_END, .epoch = need.epoch, .offset = need.offset});
     } else if (need.kind == NEED_BEGIN) {
         node_expect(node,
                     partition_mirror_begin(node->p, need.offset, &(struct partition_effects){0}),
@@ -150,8 +153,9 @@ void mirror_step(struct node *node)
     struct flight *f = &node->mirrors;
     struct mirror_position at;
     node_expect(node, partition_mirror_take_start(node->p, &(bool){0}), "raises its start");
-    if (topic_mirror_partition(topic_of(node->c), 0).end_offset < 0 &&
-        !partition_is_mirrored(node->p) && partition_mirror_end(node->p, &at))
+    struct mirror_partition noted = topic_mirror_partition(topic_of(node->c), 0);
+    if (!partition_is_mirrored(node->p) && partition_mirror_end(node->p, &at) &&
+        (at.offset != noted.end_offset || at.last_epoch > noted.end_epoch))
         note(node, (struct mirror_note){
                        .kind = MIRROR_NOTE_END, .epoch = at.last_epoch, .offset = at.offset});
     if (f->flies) {
@@ -171,12 +175,12 @@ void mirror_step(struct node *node)
 /* --- Producers after a promotion --- */
 
 /* A producer has moved here, and sends its last batch again. That ended at `last`. */
-static void retry(struct node *node, int64_t last)
+static void retry(struct node *node, int64_t id, int64_t last)
 {
     const struct entry *all = node->c->history.items;
     const struct batch_header *h = &all[last].header;
     struct partition_append_result result;
-    if (all[last].kind != RECORD || all[h->base_offset].kind != RECORD ||
+    if (all[last].kind != RECORD || all[h->base_offset].kind != RECORD || h->producer_id != id ||
         batch_write(node, h, &all[h->base_offset], h->last_offset_delta + 1, &result) != ERR_NONE)
         return;
     if (!result.duplicate || result.base_offset != h->base_offset)
@@ -200,7 +204,7 @@ void mirror_write(struct node *node)
         return;
     int16_t epoch = node->c->history.items[last].header.producer_epoch;
     if (retries)
-        retry(node, last);
+        retry(node, id, last);
     else
         records_write(
             node,

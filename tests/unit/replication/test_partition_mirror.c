@@ -94,7 +94,8 @@ static enum mirror_need_kind source_answers(struct partition *p, struct slice re
 }
 
 /* Two records of a producer; -1: of none. */
-static struct buffer batch_of(int64_t id, int32_t sequence, bool transactional, int64_t time_ms)
+static struct buffer batch_over(int64_t id, int32_t sequence, bool transactional, int64_t time_ms,
+                                int64_t span_ms)
 {
     struct batch_builder b;
     struct buffer batch = {0};
@@ -104,19 +105,44 @@ static struct buffer batch_of(int64_t id, int32_t sequence, bool transactional, 
     b.header.producer_epoch = id >= 0 ? 0 : -1;
     b.header.base_sequence = id >= 0 ? sequence : -1;
     for (int i = 0; i < 2; i++)
-        batch_builder_append(&b, time_ms, SLICE_NULL, SLICE("v"), SLICE_NULL, 0);
+        batch_builder_append(&b, time_ms + i * span_ms, SLICE_NULL, SLICE("v"), SLICE_NULL, 0);
     assert_int_equal(batch_builder_finish(&b, CODEC_NONE, 0, &batch), 0);
     batch_builder_deinit(&b);
     return batch;
 }
 
+static struct buffer batch_of(int64_t id, int32_t sequence, bool transactional, int64_t time_ms)
+{
+    return batch_over(id, sequence, transactional, time_ms, 0);
+}
+
+static void copy_batch(struct partition *p, struct buffer batch, int64_t offset, int32_t epoch)
+{
+    batch_set_offset_and_epoch(batch.data, offset, epoch);
+    assert_int_equal(log_append_as_follower(p->log, buffer_slice(&batch), 5), ERR_NONE);
+    buffer_deinit(&batch);
+}
+
 static void source_sends(struct partition *p, int64_t offset, int64_t id, int32_t sequence,
                          bool transactional)
 {
-    struct buffer batch = batch_of(id, sequence, transactional, 1);
-    batch_set_offset_and_epoch(batch.data, offset, 0);
-    assert_int_equal(log_append_as_follower(p->log, buffer_slice(&batch), 5), ERR_NONE);
+    copy_batch(p, batch_of(id, sequence, transactional, 1), offset, 0);
+}
+
+/* The source answers with a batch of `epoch` at the leader's position. */
+static struct mirror_need source_offers(struct partition *p, int32_t epoch)
+{
+    struct buffer batch = batch_of(-1, 0, false, 1);
+    struct mirror_position at;
+    struct mirror_need need;
+    assert_true(partition_mirror_position(p, &at));
+    batch_set_offset_and_epoch(batch.data, at.offset, epoch);
+    struct fetched answer = {
+        .records = buffer_slice(&batch), .high_watermark = at.offset + 2, .diverging_epoch = -1};
+    assert_int_equal(partition_mirrored(p, at, &answer, 1, &need, &(struct partition_effects){0}),
+                     ERR_NONE);
     buffer_deinit(&batch);
+    return need;
 }
 
 /* Three transactions are open, with two records each. */
@@ -185,6 +211,23 @@ LOG_TEST(a_smaller_loss_takes_the_last_batch_with_it)
     partition_free(p);
 }
 
+/* The leader that noted the range had more, which was not committed. */
+LOG_TEST(a_leader_that_ends_before_the_lost_range_has_that_begin_earlier)
+{
+    struct partition *p = leader_with_transactions();
+    struct partition_mirroring m = {
+        .writers = WRITERS_SOURCE, .corrects = true, .lost_offset = 8, .lost_end_offset = 20};
+    lead(p, 3, m);
+    struct mirror_need need = source_offers(p, 0);
+    assert_true(need.kind == NEED_LOST && need.offset == 6 && need.end_offset == 20);
+    assert_int_equal(log_end_offset(p->log), 6);
+    m.lost_offset = 6;
+    lead(p, 3, m);
+    assert_int_equal(source_offers(p, 0).kind, NEED_NOTHING);
+    assert_int_equal(log_end_offset(p->log), 22);
+    partition_free(p);
+}
+
 /* A leader and its follower have the same log of a source. The follower then misses all
  * metadata. */
 struct pair {
@@ -231,6 +274,23 @@ static int remove_stray(void *arg, const char *name)
     return partition_folder_remove(&fs_real, path);
 }
 
+static int64_t follower_fetches(struct pair pair, int32_t bytes_max, enum error_code *err)
+{
+    struct partition_read read;
+    struct fetched answer = {0};
+    struct buffer bytes = {0};
+    int64_t offset;
+    int32_t epoch;
+    assert_true(partition_fetch_position(pair.follower, &offset, &epoch, &answer.leader_epoch));
+    batches_of(pair.leader, offset, epoch, bytes_max, &read, &bytes);
+    answer.records = buffer_slice(&bytes);
+    answer.diverging_epoch = read.diverging_epoch;
+    answer.diverging_end_offset = read.diverging_end_offset;
+    *err = partition_fetched(pair.follower, &answer, 1, &(struct partition_effects){0});
+    buffer_deinit(&bytes);
+    return offset;
+}
+
 /* Lets the follower fetch until it has the leader's log. Returns the lowest end that it had. */
 static int64_t pair_converges(struct pair pair, int32_t bytes_max)
 {
@@ -239,22 +299,14 @@ static int64_t pair_converges(struct pair pair, int32_t bytes_max)
     struct buffer ours = {0}, theirs = {0};
     int64_t end = log_end_offset(pair.follower->log), lowest = end, offset;
     int count = 0;
+    enum error_code err;
     s.mirror.lost_offset = 100; /* the metadata names only a later range */
     s.mirror.lost_end_offset = 110;
     assert_int_equal(partition_apply(pair.follower, &s, 1, &(struct partition_effects){0}), 0);
     for (int i = 0; i < 40; i++) {
-        struct fetched answer = {0};
-        struct buffer bytes = {0};
-        int32_t epoch;
-        assert_true(partition_fetch_position(pair.follower, &offset, &epoch, &answer.leader_epoch));
-        batches_of(pair.leader, offset, epoch, bytes_max, &read, &bytes);
-        answer.records = buffer_slice(&bytes);
-        answer.diverging_epoch = read.diverging_epoch;
-        answer.diverging_end_offset = read.diverging_end_offset;
-        assert_int_equal(
-            partition_fetched(pair.follower, &answer, 1, &(struct partition_effects){0}), 0);
+        offset = follower_fetches(pair, bytes_max, &err);
+        assert_int_equal(err, ERR_NONE);
         lowest = MIN(lowest, log_end_offset(pair.follower->log));
-        buffer_deinit(&bytes);
     }
     assert_int_equal(offset, log_end_offset(pair.leader->log));
     batches_of(pair.follower, 0, -1, INT32_MAX, &read, &ours);
@@ -298,6 +350,162 @@ LOG_TEST(a_follower_finds_committed_batches_that_made_room_for_markers)
 LOG_TEST(a_follower_with_an_equal_log_cuts_nothing)
 {
     assert_int_equal(pair_converges(pair_open(10, 8, 0), 1), 8);
+}
+
+/* Returns the error of its last fetch. */
+static enum error_code follower_follows(struct pair pair, int isr_count)
+{
+    struct partition_state s = pair.leader->state;
+    enum error_code err = ERR_NONE;
+    s.isr_count = isr_count;
+    s.partition_epoch += 3 - isr_count;
+    assert_int_equal(partition_apply(pair.follower, &s, 1, &(struct partition_effects){0}), 0);
+    for (int i = 0; i < 20; i++)
+        (void)follower_fetches(pair, 1, &err);
+    return err;
+}
+
+static void pair_close(struct pair pair)
+{
+    assert_int_equal(log_delete(partition_take_log(pair.follower)), 0);
+    assert_int_equal(fs_real.list(NULL, test_folder, remove_stray, &(int){0}), 0);
+    assert_int_equal(log_delete(partition_take_log(pair.leader)), 0);
+    partition_free(pair.follower);
+    partition_free(pair.leader);
+}
+
+/* Only the follower has the transaction at offset 2, far below its watermark. The leader has copied
+ * the log after a compaction, and has not got the marker. */
+static struct pair pair_with_compacted_transaction(void)
+{
+    struct pair pair = pair_open(0, 0, 0);
+    for (int offset = 0; offset < 10; offset += 2) {
+        source_sends(pair.follower, offset, offset == 2 ? 1 : -1, 0, offset == 2);
+        if (offset != 2)
+            source_sends(pair.leader, offset, -1, 0, false);
+    }
+    pair.follower->high_watermark = 10;
+    pair.follower->config.log.compact_enabled = true;
+    partition_configure(pair.follower, &pair.follower->config);
+    return pair;
+}
+
+LOG_TEST(no_transaction_stays_open_that_a_promoted_or_unclean_leader_lacks)
+{
+    for (int promoted = 0; promoted < 2; promoted++) {
+        struct pair pair = pair_with_compacted_transaction();
+        pair.follower->config.unclean_elections = !promoted;
+        lead(pair.leader, 3, (struct partition_mirroring){.own_epoch = 2 * promoted});
+        assert_int_equal(follower_follows(pair, 3), ERR_OPERATION_NOT_ATTEMPTED);
+        assert_int_equal(log_end_offset(pair.follower->log), 10);
+        assert_int_equal(follower_follows(pair, 1), ERR_NONE);
+        assert_int_equal(log_end_offset(pair.follower->log), 10);
+        assert_int_equal(log_last_stable_offset(pair.follower->log, 10), 10);
+        pair_close(pair);
+    }
+}
+
+/* The follower has ended it as the promoted leader, and an unclean election loses that marker. */
+LOG_TEST(nor_one_that_a_cut_opens_again)
+{
+    struct pair pair = pair_with_compacted_transaction();
+    struct partition_mirroring promoted = {.own_epoch = 2};
+    struct buffer marker = {0};
+    batch_build_control(&marker, 1, 0, &(struct control_record){CONTROL_ABORT, 0}, 1);
+    copy_batch(pair.follower, marker, 10, 2);
+    pair.follower->high_watermark = 11;
+    lead(pair.leader, 3, promoted);
+    lead(pair.leader, 3, promoted);
+    assert_int_equal(follower_follows(pair, 1), ERR_NONE);
+    assert_int_equal(log_end_offset(pair.follower->log), 10);
+    assert_int_equal(log_last_stable_offset(pair.follower->log, 10), 10);
+    pair_close(pair);
+}
+
+/* Its own compaction has removed the records, after the marker that the leader lacks. */
+LOG_TEST(nor_one_that_only_the_producers_state_has)
+{
+    struct pair pair = pair_with_compacted_transaction();
+    struct batch_header gone = {.base_offset = 2, .attributes = BATCH_TRANSACTIONAL};
+    assert_int_equal(log_truncate_fully(pair.follower->log, 0), ERR_NONE);
+    for (int offset = 0; offset < 10; offset += offset == 0 ? 4 : 2)
+        source_sends(pair.follower, offset, -1, 0, false);
+    producers_update((struct producers *)log_producers(pair.follower->log), &gone, 1);
+    assert_int_equal(follower_follows(pair, 1), ERR_NONE);
+    assert_int_equal(log_last_stable_offset(pair.follower->log, 10), 10);
+    pair_close(pair);
+}
+
+/* A round that has not ended may have replaced older values by the records from offset 6 on. */
+LOG_TEST(a_follower_that_loses_committed_records_of_a_closed_segment_copies_a_compacted_log_anew)
+{
+    for (int watermark = 6; watermark <= 8; watermark += 2) {
+        struct pair pair = pair_open(6, 8, watermark);
+        struct partition_state s = pair.leader->state;
+        enum error_code err;
+        s.isr_count = 1;
+        pair.follower->config.log.compact_enabled = true;
+        assert_int_equal(log_roll(pair.follower->log, 8, 1), ERR_NONE);
+        assert_int_equal(partition_apply(pair.follower, &s, 1, &(struct partition_effects){0}), 0);
+        (void)follower_fetches(pair, 1, &err);
+        assert_int_equal(log_end_offset(pair.follower->log), watermark == 6 ? 6 : 0);
+        pair_close(pair);
+    }
+}
+
+LOG_TEST(a_follower_keeps_the_open_transactions_that_its_leader_has)
+{
+    struct pair pair = pair_open(10, 8, 8);
+    pair.follower->config.log.compact_enabled = true;
+    assert_int_equal(pair_converges(pair, 1), 8);
+}
+
+/* Each has filled the range as a leader, and an unclean election came between. */
+LOG_TEST(a_follower_compares_the_lost_range_also_below_its_watermark)
+{
+    struct pair pair = pair_open(6, 6, 0);
+    struct partition_read read;
+    struct buffer ours = {0}, theirs = {0};
+    struct partition_state s = pair.leader->state;
+    s.leader = 2;
+    s.mirror.lost_offset = 6;
+    s.mirror.lost_end_offset = 12;
+    s.mirror.wall_ms = -1;
+    assert_int_equal(partition_apply(pair.follower, &s, 1, &(struct partition_effects){0}), 0);
+    pair.leader->mirror.current_ms = 1;
+    pair.follower->mirror.current_ms = 0;
+    lose(pair.leader, 6, 12);
+    FOR_EACH (p, ((struct partition *[]){pair.leader, pair.follower}), 2) {
+        assert_int_equal(source_offers(*p, 0).kind, NEED_NOTHING);
+        (*p)->high_watermark = 14;
+    }
+    assert_int_equal(follower_follows(pair, 1), ERR_NONE);
+    batches_of(pair.follower, 0, -1, INT32_MAX, &read, &ours);
+    batches_of(pair.leader, 0, -1, INT32_MAX, &read, &theirs);
+    assert_true(slice_equal(buffer_slice(&ours), buffer_slice(&theirs)));
+    buffer_deinit(&ours);
+    buffer_deinit(&theirs);
+    pair_close(pair);
+}
+
+/* It has noted purges that it has yet to copy. An unclean election has ended that history. */
+LOG_TEST(only_the_watermark_proves_that_a_member_of_the_isr_lacks_no_tombstone)
+{
+    for (int i = 0; i < 4; i++) {
+        bool mirrored = i & 1, behind = i & 2;
+        struct pair pair = pair_open(10, 8, 8);
+        struct partition_effects fx = {0};
+        lead(pair.leader, 3, mirrored ? FOLLOWS : (struct partition_mirroring){0});
+        assert_int_equal(partition_apply(pair.follower, &pair.leader->state, 1, &fx), ERR_NONE);
+        assert_int_equal(purges_store(pair.follower, 20), ERR_NONE);
+        struct fetched answer = {.leader_epoch = partition_leader_epoch(pair.leader),
+                                 .records = SLICE("batch"),
+                                 .high_watermark = behind ? 30 : 8};
+        assert_int_equal(purges_follow(pair.follower, &answer, (struct log_purges){0}, &fx),
+                         behind ? ERR_OPERATION_NOT_ATTEMPTED : ERR_NONE);
+        assert_int_equal(log_end_offset(pair.follower->log), 8);
+        pair_close(pair);
+    }
 }
 
 LOG_TEST(a_stale_follower_empties_its_log_before_it_tells_a_position)
@@ -376,6 +584,60 @@ LOG_TEST(a_reopened_transaction_that_the_source_never_had_is_aborted)
     partition_free(p);
 }
 
+/* The source had got its records compacted away, and has failed over before the marker. */
+LOG_TEST(a_reopened_transaction_whose_records_the_source_lacks_makes_the_copy_begin_anew)
+{
+    struct partition *p = leader_with_transactions();
+    struct fetched answer = {.high_watermark = 6, .diverging_epoch = -1};
+    struct mirror_need need = {0};
+    p->config.log.compact_enabled = true;
+    lead(p, 3, FAILS_BACK);
+    partition_mirror_stable(p, &answer, 0, &need);
+    assert_int_equal(need.kind, NEED_NOTHING);
+    partition_mirror_stable(p, &answer, 6, &need);
+    assert_int_equal(need.kind, NEED_ANEW);
+    partition_free(p);
+}
+
+/* After the failback, an unclean election at the source has brought back more of our records. */
+LOG_TEST(what_is_copied_after_a_failback_is_not_cut_again)
+{
+    struct partition *p = leader_with_transactions();
+    struct partition_mirroring m = FAILS_BACK;
+    m.corrects = true;
+    for (int i = 0; i < 9; i++)
+        lead(p, 3, m);
+    struct mirror_need need = source_offers(p, 3);
+    assert_true(need.kind == NEED_END && need.offset == 8 && need.epoch == 3);
+    assert_int_equal(log_end_offset(p->log), 6);
+    m.end_offset = need.offset;
+    m.end_epoch = need.epoch;
+    lead(p, 3, m);
+    assert_int_equal(source_offers(p, 3).kind, NEED_NOTHING);
+    lead(p, 3, m);
+    assert_int_equal(log_end_offset(p->log), 8);
+    assert_int_equal(source_offers(p, m.own_epoch).kind, NEED_NOTHING);
+    partition_free(p);
+}
+
+/* A round that has not ended, or that a crash has made it forget, may have gone by offset 6. */
+LOG_TEST(a_cut_into_a_closed_segment_empties_a_compacted_log_whatever_counts_as_cleaned)
+{
+    for (int roll_at = 6; roll_at <= 8; roll_at += 2) {
+        struct partition *p = leader_open(3);
+        p->config.log.compact_enabled = true;
+        for (int offset = 0; offset < 10; offset += 2) {
+            if (offset == roll_at)
+                assert_int_equal(log_roll(p->log, offset, 1), ERR_NONE);
+            source_sends(p, offset, -1, 0, false);
+        }
+        lead(p, 3, FAILS_BACK);
+        assert_int_equal(log_end_offset(p->log), roll_at == 6 ? 6 : 0);
+        assert_int_equal(log_delete(partition_take_log(p)), 0);
+        partition_free(p);
+    }
+}
+
 /* Compaction has removed the producer's batch at offset 2, because it has a later one at 6. */
 LOG_TEST(a_cut_that_takes_a_producers_last_sequence_empties_a_compacted_log)
 {
@@ -452,6 +714,72 @@ LOG_TEST(a_failback_below_the_start_of_an_empty_store_keeps_no_record)
     partition_free(p);
 }
 
+LOG_TEST(nor_does_it_end_before_that_start_if_a_batch_reaches_across_it)
+{
+    struct partition *p = leader_open(3);
+    struct partition_mirroring m = FAILS_BACK;
+    for (int offset = 0; offset < 12; offset += 2)
+        source_sends(p, offset, -1, 0, false);
+    m.end_offset = p->tier.start_offset = p->tier.end_offset = 7;
+    lead(p, 3, m);
+    assert_int_equal(log_end_offset(p->log), 7);
+    partition_free(p);
+}
+
+/* Only the store has the offsets 0 to 9 of epoch 1, and 10 to 19 of epoch 3. */
+static struct partition *leader_with_all_in_the_store(void)
+{
+    struct partition *p = leader_open(3);
+    struct buffer epochs = {0}, head = {0};
+    assert_int_equal(partition_mirror_begin(p, 20, &(struct partition_effects){0}), ERR_NONE);
+    tier_epochs_add(&epochs, 1, 0);
+    tier_epochs_add(&epochs, 3, 10);
+    tier_index_encode(&(struct tier_index){SLICE(""), .epochs = buffer_slice(&epochs)}, &head);
+    p->tier =
+        (struct partition_tier){.end_offset = 20, .last_epoch = 3, .index = buffer_slice(&head)};
+    buffer_deinit(&epochs);
+    for (int i = 0; i < 4; i++)
+        lead(p, 3, FOLLOWS);
+    return p;
+}
+
+LOG_TEST(a_copy_stops_if_its_store_has_an_epoch_that_the_source_has_lost)
+{
+    struct partition *p = leader_with_all_in_the_store();
+    struct fetched answer = {.diverging_epoch = 1, .diverging_end_offset = 25};
+    struct mirror_position at;
+    struct mirror_need need;
+    assert_true(partition_mirror_position(p, &at));
+    assert_int_equal(partition_mirrored(p, at, &answer, 1, &need, &(struct partition_effects){0}),
+                     ERR_NONE);
+    assert_true(need.kind == NEED_STORED && need.offset == 10);
+    partition_free(p);
+}
+
+/* A follower that still has those records would refuse an earlier epoch. */
+LOG_TEST(a_lost_range_after_the_store_is_filled_in_the_stores_last_epoch)
+{
+    struct partition *p = leader_with_all_in_the_store();
+    lose(p, 20, 30);
+    assert_int_equal(source_answers(p, SLICE("")), NEED_NOTHING);
+    assert_int_equal(log_epoch_at(p->log, 20), 3);
+    partition_free(p);
+}
+
+LOG_TEST(a_source_tells_where_an_epoch_ends_that_only_its_store_has)
+{
+    struct partition *p = leader_with_all_in_the_store();
+    struct partition_read read;
+    lead(p, 3, (struct partition_mirroring){0});
+    for (int epoch = 1; epoch <= 2; epoch++) {
+        assert_int_equal(partition_read(p, 12, epoch, READ_TO_HIGH_WATERMARK, 0, false, &read), 0);
+        assert_true(read.diverging && read.diverging_epoch == 1 && read.diverging_end_offset == 10);
+    }
+    assert_int_equal(partition_read(p, 12, 3, READ_TO_HIGH_WATERMARK, 0, false, &read),
+                     ERR_OFFSET_MOVED_TO_TIERED_STORAGE);
+    partition_free(p);
+}
+
 /* A new copy would begin after the store's end, and the store would keep its stale values. */
 LOG_TEST(a_stale_copy_with_records_in_its_store_stops)
 {
@@ -475,9 +803,9 @@ LOG_TEST(a_stale_copy_with_records_in_its_store_stops)
     partition_free(p);
 }
 
-static bool is_duplicate(struct partition *p, int64_t time_ms)
+static bool is_duplicate(struct partition *p, int64_t time_ms, int64_t span_ms)
 {
-    struct buffer batch = batch_of(1, 0, false, time_ms);
+    struct buffer batch = batch_over(1, 0, false, time_ms, span_ms);
     struct partition_append_result result;
     struct batch_header h;
     assert_int_equal(batch_header_decode(buffer_slice(&batch), &h), 0);
@@ -497,10 +825,28 @@ LOG_TEST(a_promoted_leader_knows_a_first_batch_that_only_the_store_has)
     log_tail_producers(p->log, 2, &producers);
     assert_int_equal(log_tail_begin(p->log, 2, buffer_slice(&producers), 9), ERR_NONE);
     lead(p, 3, (struct partition_mirroring){.own_epoch = 2, .end_offset = 2});
-    assert_true(is_duplicate(p, 1));
-    assert_false(is_duplicate(p, 10)); /* another producer with that id */
+    assert_true(is_duplicate(p, 1, 0));
+    assert_false(is_duplicate(p, 10, 0)); /* another producer with that id */
     buffer_deinit(&producers);
     partition_free(p);
+}
+
+/* Applications may give their records any times. */
+LOG_TEST(the_first_batch_of_another_producer_is_no_duplicate_because_its_times_overlap)
+{
+    for (int stored = 0; stored < 2; stored++) {
+        struct partition *p = leader_open(3);
+        struct buffer producers = {0};
+        source_sends(p, 0, 1, 0, false);
+        log_tail_producers(p->log, 2, &producers);
+        if (stored)
+            assert_int_equal(log_tail_begin(p->log, 2, buffer_slice(&producers), 9), ERR_NONE);
+        lead(p, 3, (struct partition_mirroring){.own_epoch = 2, .end_offset = 2});
+        assert_false(is_duplicate(p, 1, 5));
+        buffer_deinit(&producers);
+        assert_int_equal(log_delete(partition_take_log(p)), 0);
+        partition_free(p);
+    }
 }
 
 LOG_TEST(own_records_in_a_lost_range_stay)

@@ -256,6 +256,9 @@ void copy_serve(struct copy *c, const struct mirror_need *need)
         copy_note(c, (struct mirror_note){.kind = MIRROR_NOTE_LOST,
                                           .offset = need->offset,
                                           .end_offset = need->end_offset});
+    else if (need->kind == NEED_END)
+        copy_note(c, (struct mirror_note){
+                         .kind = MIRROR_NOTE_END, .epoch = need->epoch, .offset = need->offset});
     else if (need->kind == NEED_BEGIN)
         begin(c, need->offset);
     else if (need->kind == NEED_FORMAT)

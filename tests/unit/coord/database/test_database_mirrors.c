@@ -85,6 +85,33 @@ KIT_TEST(lost_ranges_join_and_a_cut_below_them_forgets_them)
     assert_int_equal(topic_mirror_partition(topic(n, A), 0).lost_end_offset, 0);
 }
 
+KIT_TEST(a_lost_range_may_begin_earlier_but_not_later)
+{
+    struct node *n = *state;
+    assert_int_equal(note(n, MIRROR_NOTE_LOST, -1, 0, 5, 10), ERR_NONE);
+    int32_t before = epoch(n);
+    assert_int_equal(note(n, MIRROR_NOTE_LOST, -1, 0, 3, 10), ERR_NONE);
+    assert_int_equal(note(n, MIRROR_NOTE_LOST, -1, 0, 4, 10), ERR_NONE);
+    assert_int_equal(topic_mirror_partition(topic(n, A), 0).lost_offset, 3);
+    assert_int_equal(epoch(n), before + 1);
+}
+
+KIT_TEST(only_the_end_of_a_failback_is_raised_while_a_topic_follows)
+{
+    struct node *n = *state;
+    struct command_mirror_end end = {.offset = 10, .epoch = 7};
+    struct command_mirrored a = {A, AT_SOURCE, &end, 1};
+    assert_int_equal(note(n, MIRROR_NOTE_END, -1, 8, 12, 0), ERR_INVALID_REQUEST);
+    assert_int_equal(change(n, MIRROR_PROMOTED, 0, &a, 1), ERR_NONE);
+    end.own_epoch = epoch(n) + 1;
+    assert_int_equal(change(n, MIRROR_FOLLOWING, 0, &a, 1), ERR_NONE);
+    assert_int_equal(note(n, MIRROR_NOTE_END, -1, 8, 9, 0), ERR_INVALID_REQUEST);
+    assert_int_equal(note(n, MIRROR_NOTE_END, -1, end.own_epoch, 12, 0), ERR_INVALID_REQUEST);
+    assert_int_equal(note(n, MIRROR_NOTE_END, -1, 8, 12, 0), ERR_NONE);
+    struct mirror_partition p = topic_mirror_partition(topic(n, A), 0);
+    assert_true(p.end_offset == 12 && p.end_epoch == 8);
+}
+
 KIT_TEST(a_promotion_takes_all_topics_or_none)
 {
     struct node *n = *state;
