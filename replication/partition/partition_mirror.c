@@ -124,23 +124,22 @@ static void need_cut(struct partition *p, enum mirror_need_kind kind, int64_t of
             (struct mirror_need){.kind = kind, .offset = offset, .end_offset = start_offset};
 }
 
-/* As a follower finds it (KIP-279). */
-static enum error_code diverged(struct partition *p, const struct fetched *answer,
-                                struct mirror_need *need)
+/* The source's epoch `asked` ends at source_end. The rest is as a follower finds it (KIP-279). */
+static enum error_code diverged(struct partition *p, int32_t asked, int64_t source_end,
+                                int64_t source_start, struct mirror_need *need)
 {
     int32_t epoch;
     int64_t end;
-    log_epoch_end(p->log, answer->diverging_epoch, &epoch, &end);
+    log_epoch_end(p->log, asked, &epoch, &end);
     if (end < 0 && partition_tier_has_records(p))
-        partition_tier_epoch_end(p, answer->diverging_epoch, &epoch, &end);
-    int64_t offset =
-        epoch == answer->diverging_epoch ? MIN(end, answer->diverging_end_offset) : end;
+        partition_tier_epoch_end(p, asked, &epoch, &end);
+    int64_t offset = epoch == asked ? MIN(end, source_end) : end;
     if (end < 0)
-        offset = MIN(log_start_offset(p->log), answer->diverging_end_offset);
+        offset = MIN(log_start_offset(p->log), source_end);
     bool nothing = offset >= log_end_offset(p->log) && last_epoch(p) == epoch;
-    if (answer->diverging_end_offset < 0 || nothing)
+    if (source_end < 0 || nothing)
         return ERR_CORRUPT_MESSAGE;
-    need_cut(p, NEED_CUT, offset, answer->log_start_offset, need);
+    need_cut(p, NEED_CUT, offset, source_start, need);
     return ERR_NONE;
 }
 
@@ -162,6 +161,7 @@ static bool is_valid(const struct batch_header *h, struct slice batch)
 struct sound {
     struct slice records;
     int64_t base_offset, max_timestamp;
+    int32_t first_epoch;
     bool thinned;           /* compaction has removed records */
     struct mirror_need end; /* what has to be done before they are appended */
     enum error_code err;
@@ -206,6 +206,7 @@ static struct sound sound_of(const struct partition *p, int64_t offset,
         }
         end_cover(&p->state.mirror, &h, &s.end);
         s.base_offset = s.records.size == 0 ? h.base_offset : s.base_offset;
+        s.first_epoch = s.records.size == 0 ? h.leader_epoch : s.first_epoch;
         s.thinned = s.thinned || h.base_offset > offset || h.records_count <= h.last_offset_delta;
         s.max_timestamp = MAX(s.max_timestamp, h.max_timestamp);
         s.records.size += batch.size;
@@ -337,6 +338,10 @@ static enum error_code append(struct partition *p, int64_t asked, const struct f
     struct mirror_need then = {0};
     struct sound s = sound_of(p, asked, answer, &then);
     enum error_code err = ERR_NONE;
+    /* After a lost range the fetch names no epoch, so only this shows another history. */
+    if (s.records.size > 0 && s.first_epoch >= 0 && s.first_epoch < last_epoch(p) && !is_empty(p) &&
+        position(p).last_epoch < 0)
+        return diverged(p, s.first_epoch, s.base_offset, answer->log_start_offset, need);
     if (s.thinned && is_stale(p, answer->leader_epoch, wall_ms))
         need_cut(p, NEED_ANEW, answer->high_watermark, answer->log_start_offset, need);
     else if (s.end.kind != NEED_NOTHING)
@@ -347,7 +352,7 @@ static enum error_code append(struct partition *p, int64_t asked, const struct f
         return err;
     p->mirror.cut.kind = NEED_NOTHING;
     if (is_empty(p)) {
-        p->mirror.fresh = true;
+        p->mirror.fresh = p->mirror.all_copied = true;
         p->mirror.fresh_epoch = answer->leader_epoch;
         p->mirror.current_ms = 0;
     }
@@ -377,7 +382,8 @@ enum error_code partition_mirrored(struct partition *p, struct mirror_position a
     if (answer->error_code != ERR_NONE)
         return answer->error_code;
     if (answer->diverging_epoch >= 0)
-        return diverged(p, answer, need);
+        return diverged(p, answer->diverging_epoch, answer->diverging_end_offset,
+                        answer->log_start_offset, need);
     if (answer->high_watermark < 0 || answer->high_watermark > INT64_MAX / 2)
         return ERR_CORRUPT_MESSAGE;
     int64_t end = log_end_offset(p->log);
@@ -390,7 +396,8 @@ enum error_code partition_mirrored(struct partition *p, struct mirror_position a
 
 /* A promoted leader ends the transactions that it knows. So if the source has none open, and this
  * log has all of its markers, it will never end one from before the failback. Rule 6 ends
- * it if the source has deleted its records. If they are compacted away, the copy begins anew. */
+ * it if the source has deleted its records. If they are compacted away, the copy begins anew.
+ * If a new copy has it open as well, it hangs at the source, where an operator has to abort it. */
 void partition_mirror_stable(struct partition *p, const struct fetched *answer,
                              int64_t stable_offset, struct mirror_need *need)
 {
@@ -411,7 +418,8 @@ void partition_mirror_stable(struct partition *p, const struct fetched *answer,
             return;
         }
         if (txn->last_offset < 0 && last < p->state.mirror.end_offset && stays &&
-            txn->first_offset < stable_offset && p->config.log.compact_enabled) {
+            txn->first_offset < stable_offset && p->config.log.compact_enabled &&
+            !p->mirror.all_copied) {
             need_cut(p, NEED_ANEW, answer->high_watermark, source_start, need);
             return;
         }

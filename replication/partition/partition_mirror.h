@@ -110,6 +110,7 @@ struct mirror_lasting {
 struct partition_mirror {
     bool unready;        /* this leader has not cut its log, or not ended the transactions, yet */
     bool fresh;          /* it began with an empty log, and has not caught up since */
+    bool all_copied;     /* it began with an empty log, and has not cut that since */
     int32_t fresh_epoch; /* of the source, then */
     int64_t current_ms;  /* the source wrote what this log lacks after this time */
     int64_t source_start_offset; /* as last heard */

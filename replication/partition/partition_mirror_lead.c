@@ -37,6 +37,7 @@ static enum error_code cut_off(struct partition *p, struct cut cut, const char *
     LOG_WARN(event, "topic=%s partition=%d offset=%lld end=%lld kept=%s", p->topic, p->index,
              (long long)(cut.empties ? cut.start_offset : cut.offset), (long long)end, kept);
     p->mirror.source_start_offset = p->mirror.begun_offset = 0;
+    p->mirror.all_copied = false;
     p->mirror.lasting = (struct mirror_lasting){0};
     return ERR_NONE;
 }

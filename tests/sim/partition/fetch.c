@@ -69,7 +69,7 @@ static void follower_take(struct node *node)
      * again. */
     bool waits = err == ERR_OPERATION_NOT_ATTEMPTED &&
                  partition_node_in(p->state.isr, p->state.isr_count, node->id) &&
-                 (!in_isr(node) || partition_is_comparing(p));
+                 (!in_isr(node) || !is_asked(node) || partition_is_comparing(p));
     if (f->answer.error_code == ERR_NONE && p->role == PARTITION_FOLLOWER && !waits)
         node_expect(node, err, "appends as a follower");
     if (fx.cut)

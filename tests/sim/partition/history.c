@@ -106,6 +106,11 @@ static bool copies(const struct node *node)
     return partition_is_mirrored(node->p) || (m->own_epoch > 0 && m->end_offset < 0);
 }
 
+static bool has_epoch(const struct cluster *c, int64_t offset, int32_t epoch)
+{
+    return offset < history_end(c) && c->history.items[offset].header.leader_epoch == epoch;
+}
+
 /* An offset that the leader has no record for. `next` is the batch that ends at or after it. */
 static struct entry missing_entry(struct node *node, int64_t offset,
                                   const struct batch_header *next)
@@ -114,9 +119,10 @@ static struct entry missing_entry(struct node *node, int64_t offset,
     struct entry e = UNKNOWN_ENTRY;
     if (!copies(node) && c->cut_epoch < 0 && !c->w->plan.mirrors)
         fail(c->w, "%s leads, and lacks offset %lld", node->name, (long long)offset);
-    if (copies(node) && offset >= log_start_offset(node->p->log) && offset < history_end(source) &&
-        (source->unclean_step == 0 ||
-         source->history.items[offset].header.leader_epoch == next->leader_epoch)) {
+    /* An epoch and an offset name one history up to there. */
+    if (copies(node) && offset >= log_start_offset(node->p->log) &&
+        (has_epoch(source, offset, next->leader_epoch) ||
+         has_epoch(source, batch_last_offset(next), next->leader_epoch))) {
         e = source->history.items[offset];
         e.replaced = compaction_may_replace(source, offset);
         /* After a failover before its marker, a later commit of its producer is not for it. */

@@ -314,8 +314,12 @@ static void check_group_offset(struct world *w)
         return;
     int64_t offset = bounds_group_offset(topic_of(w->passive), 0, from->p->high_watermark,
                                          partition_mirror_committed(to->p));
-    /* A log may go back for a moment among offsets that the source has deleted. */
-    int64_t needed = offset <= w->deleted_offset ? MIN(offset, (int64_t)1) : offset;
+    /* A log may go back for a moment among offsets that the source has deleted. It goes back to 0
+     * only if the source's start is within its first batch. */
+    const struct entry *e =
+        offset >= 0 && offset < history_end(w->active) ? &w->active->history.items[offset] : NULL;
+    bool in_first = e != NULL && e->kind != UNKNOWN && e->header.base_offset == 0;
+    int64_t needed = offset <= w->deleted_offset ? MIN(offset, (int64_t)!in_first) : offset;
     FOR_EACH (node, w->passive->nodes, NODES)
         if (in_isr(node) && is_asked(node) && log_end_offset(node->p->log) < needed &&
             (w->passive->cut_epoch < 0 || offset > w->deleted_offset))

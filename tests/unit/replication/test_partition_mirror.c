@@ -228,6 +228,16 @@ LOG_TEST(a_leader_that_ends_before_the_lost_range_has_that_begin_earlier)
     partition_free(p);
 }
 
+LOG_TEST(an_older_epoch_after_a_lost_range_shows_that_the_source_has_lost_ours)
+{
+    struct partition *p = leader_with_transactions();
+    copy_batch(p, batch_of(-1, 0, false, 1), 6, 1);
+    lose(p, 8, 20);
+    struct mirror_need need = source_offers(p, 0);
+    assert_true(need.kind == NEED_CUT && need.offset == 6);
+    partition_free(p);
+}
+
 /* A leader and its follower have the same log of a source. The follower then misses all
  * metadata. */
 struct pair {
@@ -596,6 +606,13 @@ LOG_TEST(a_reopened_transaction_whose_records_the_source_lacks_makes_the_copy_be
     assert_int_equal(need.kind, NEED_NOTHING);
     partition_mirror_stable(p, &answer, 6, &need);
     assert_int_equal(need.kind, NEED_ANEW);
+    lead(p, 1, FAILS_BACK);
+    assert_int_equal(source_answers(p, SLICE("")), NEED_NOTHING);
+    for (int offset = 0; offset < 6; offset += 2) /* but its store has them, without the marker */
+        source_sends(p, offset, offset, 0, true);
+    need.kind = NEED_NOTHING;
+    partition_mirror_stable(p, &answer, 6, &need);
+    assert_int_equal(need.kind, NEED_NOTHING);
     partition_free(p);
 }
 
