@@ -72,7 +72,11 @@ bool partition_compare_position(const struct partition *p, int64_t *fetch_offset
     int64_t offset = next_offset(p);
     /* Converted records have no epoch, so the leader cannot tell where they end. */
     int32_t latest = log_latest_epoch(p->log, NULL);
-    if (p->compare.step == COMPARE_DONE || offset >= log_end_offset(p->log) || latest < 0)
+    /* A new replica has nothing to compare, but the refusal tells it the leader's purges. */
+    bool is_new = p->compare.step == COMPARE_EPOCHS && p->config.log.compact_enabled &&
+                  log_end_offset(p->log) == 0 && latest < 0;
+    if (!is_new &&
+        (p->compare.step == COMPARE_DONE || offset >= log_end_offset(p->log) || latest < 0))
         return false;
     if (p->compare.step == COMPARE_EPOCHS) {
         *fetch_offset = BEYOND_ALL_LOGS;

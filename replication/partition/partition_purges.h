@@ -10,7 +10,8 @@
  *    can finish, and one that restarts keeps its log. A replica whose broker or disk is down is
  *    waited for only so long, because it may never return.
  * 3. The leader of a mirror tells the offset also when a fetch is out of range, because it may have
- *    emptied its log. A follower notes it before it empties its own, since it may lead next.
+ *    emptied its log. A follower notes it before it empties its own, since it may lead next. For
+ *    the same reason a new follower first asks out of range.
  * 4. It tells it with the end of an epoch, too, for which a follower asks first
  *    (partition_compare.h). Otherwise a stale follower would join the ISR with its first position,
  *    because the watermark of a new copy is low.

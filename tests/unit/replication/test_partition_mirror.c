@@ -538,6 +538,26 @@ LOG_TEST(a_stale_follower_empties_its_log_before_it_tells_a_position)
     assert_int_equal(pair_converges(pair, 1), 0);
 }
 
+/* It may lead next, and a replica that returns then has to begin anew. */
+LOG_TEST(a_new_follower_learns_the_purges_of_an_emptied_leader_before_it_tells_a_position)
+{
+    struct pair pair = pair_open(0, 0, 0);
+    struct partition_effects fx = {0};
+    struct partition_read read;
+    struct fetched answer = {.diverging_epoch = -1};
+    int64_t offset;
+    int32_t epoch;
+    pair.follower->config.log.compact_enabled = true;
+    assert_int_equal(purges_store(pair.leader, 20), ERR_NONE);
+    assert_int_equal(partition_apply(pair.follower, &pair.leader->state, 1, &fx), ERR_NONE);
+    assert_true(partition_fetch_position(pair.follower, &offset, &epoch, &answer.leader_epoch));
+    answer.error_code = partition_read(pair.leader, offset, epoch, READ_TO_LOG_END, 1, true, &read);
+    assert_int_equal(purges_follow(pair.follower, &answer, read.log.purges, &fx), ERR_NONE);
+    assert_int_equal(partition_fetched(pair.follower, &answer, 1, &fx), ERR_NONE);
+    assert_int_equal(log_purges(pair.follower->log).end_offset, 20);
+    assert_int_equal(pair_converges(pair, 1), 0);
+}
+
 /* The leader may have copied more when the next fetch comes, and would then take its position. */
 LOG_TEST(a_follower_believes_a_leader_that_knows_none_of_its_epochs)
 {
