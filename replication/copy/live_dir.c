@@ -79,8 +79,8 @@ static int copy_checked(const struct log_copy *c, const struct checkpointed *sai
     return err != 0 ? err : -EBADMSG;
 }
 
-int live_dir_copy(struct live_dir *d, struct slice topic, int32_t index, const struct log_copy *c,
-                  struct log_copied *out, int64_t *cleaned_offset)
+static int copy_whole(struct live_dir *d, struct slice topic, int32_t index,
+                      const struct log_copy *c, struct log_copied *out, int64_t *cleaned_offset)
 {
     struct log_copy with_ends = *c;
     with_ends.ends = d->ends;
@@ -99,4 +99,20 @@ int live_dir_copy(struct live_dir *d, struct slice topic, int32_t index, const s
         d->expires_ms = 0;
         usleep(PAUSE_US);
     }
+}
+
+/* This process cannot take turns with the node, but it keeps its own pieces as small. */
+int live_dir_copy(struct live_dir *d, struct slice topic, int32_t index, const struct log_copy *c,
+                  struct log_copied *out, int64_t *cleaned_offset)
+{
+    struct disk *disk = &d->dir.disk;
+    struct log_copy in_pieces = *c;
+    disk_init(disk, c->fs, d->dir.path);
+    atomic_store(&disk->pieces.on, true);
+    in_pieces.fs = &disk->fs;
+    disk_background_begin();
+    int err = copy_whole(d, topic, index, &in_pieces, out, cleaned_offset);
+    disk_background_end();
+    disk_deinit(disk);
+    return err;
 }

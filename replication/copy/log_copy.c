@@ -163,9 +163,6 @@ static int64_t put_batches(struct copying *k, struct slice bytes, struct fs_file
     int err = size > 0 && k->c->to != NULL
                   ? of_target(fs_write_at(k->c->fs, target, bytes.data, size, *position), k->out)
                   : 0;
-    /* The target may be on the node's disk, where the sync of a whole segment holds up commits. */
-    if (err == 0 && k->c->to != NULL && !k->c->from_backup)
-        fs_write_out(k->c->fs, target, *position, (int64_t)size);
     *crc = crc32c(*crc, bytes.data, size);
     *position += (int64_t)size;
     return err != 0 ? err : (int64_t)size;

@@ -218,13 +218,10 @@ static int disk_make_dir(void *arg, const char *path)
 static int64_t disk_read(void *arg, struct fs_file file, void *out, size_t size, int64_t position)
 {
     struct disk *d = arg;
-    struct pieces_turn turn;
-    bool in_turn = is_piece(d, size), unlocked = waiting_begin(WAITING_MAYBE);
-    if (in_turn)
-        pieces_turn_begin(d, &turn);
+    if (is_piece(d, size))
+        return pieces_read(d, file, out, (int64_t)size, position);
+    bool unlocked = waiting_begin(WAITING_MAYBE);
     int64_t got = d->below->read(d->below->arg, file, out, size, position);
-    if (in_turn)
-        pieces_turn_end(d, &turn, 0);
     waiting_end(unlocked);
     return got;
 }

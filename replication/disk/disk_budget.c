@@ -10,7 +10,7 @@
 #define GROWTH_PART     16
 #define PAUSE_US        100000  /* after so long without a piece, the work counts as new */
 #define COMMITS_US      1000000 /* after so long without a commit, the disk counts as idle */
-#define REST_PART       3
+#define REST_PART       4
 #define REST_US_MAX     50000 /* a piece that met a hang tells nothing about the next one */
 #define FREE_SYNC_US    2000  /* each piece of freeing needs a sync, so slower disks free more */
 #define FREE_PIECES_MAX 16
@@ -65,12 +65,18 @@ enum disk_budget_freeing disk_budget_free(struct disk_budget *b, int64_t bytes,
     return DISK_BUDGET_FREE_NOW;
 }
 
-void disk_budget_catch_up_note(struct disk_budget_catch_up *c, int64_t end_offset,
-                               int64_t leader_offset, int64_t now_us)
+void disk_budget_catch_up_note(struct disk_budget_catch_up *c, struct disk_budget_follower now,
+                               int64_t now_us)
 {
-    if (c->since_us != 0 && now_us - c->since_us < CATCH_UP_US)
+    if (c->since_us == 0)
+        *c = (struct disk_budget_catch_up){now_us, now, now, false};
+    bool joins = now.flushed_offset >= c->goal.leader_offset;
+    if (now.flushed_offset != c->goal.flushed_offset)
+        c->goal = now;
+    if (!joins && now_us - c->since_us < CATCH_UP_US)
         return;
-    bool hurries =
-        c->since_us != 0 && (end_offset - c->end_offset) / 2 < leader_offset - c->leader_offset;
-    *c = (struct disk_budget_catch_up){now_us, end_offset, leader_offset, hurries};
+    int64_t copied = now.end_offset - c->then.end_offset;
+    c->hurries = joins || copied / 2 < now.leader_offset - c->then.leader_offset;
+    c->since_us = now_us;
+    c->then = now;
 }

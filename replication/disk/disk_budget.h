@@ -38,7 +38,8 @@ struct disk_budget_commits {
     int64_t began_us;    /* of the last commit; 0: none */
 };
 
-/* How much the next piece may write. */
+/* How much the next piece may read or write. It is learned from writes, because a read may come
+ * from the page cache. */
 int64_t disk_budget_write_bytes(const struct disk_budget *b, int64_t now_us);
 /* How much a piece may free: a multiple of DISK_BUDGET_FREE_BYTES. */
 int64_t disk_budget_free_bytes(struct disk_budget_commits commits);
@@ -54,22 +55,32 @@ struct disk_budget_space {
 
 enum disk_budget_freeing {
     DISK_BUDGET_FREE_IN_TURN,
-    DISK_BUDGET_FREE_NOW, /* this piece: as much was written meanwhile, and deleting has to keep up */
-    DISK_BUDGET_FREE_ALL /* the whole file: the disk is short of space */
+    DISK_BUDGET_FREE_NOW, /* this piece, because deleting has to keep up with writing */
+    DISK_BUDGET_FREE_ALL  /* the whole file: the disk is short of space */
 };
 
 /* How `bytes` are freed. The caller sets b->freed_us when that is done. */
 enum disk_budget_freeing disk_budget_free(struct disk_budget *b, int64_t bytes,
                                           struct disk_budget_space space, int64_t now_us);
 
-/* A follower that is not in sync. */
-struct disk_budget_catch_up {
-    int64_t since_us;                  /* 0: it has just begun */
-    int64_t end_offset, leader_offset; /* at that time */
-    bool hurries;                      /* its appends count as commits */
+struct disk_budget_follower {
+    int64_t flushed_offset, end_offset;
+    int64_t leader_offset; /* the high watermark, as the leader has just told it */
 };
 
-/* The follower has got records. It stays background work while it copies at least twice as fast as
- * its leader's log grows. Otherwise the rests could keep it from ever catching up. */
-void disk_budget_catch_up_note(struct disk_budget_catch_up *c, int64_t end_offset,
-                               int64_t leader_offset, int64_t now_us);
+/* A follower that is not in sync. */
+struct disk_budget_catch_up {
+    int64_t since_us;                 /* 0: it has just begun */
+    struct disk_budget_follower then; /* at that time */
+    struct disk_budget_follower goal; /* when its last flush had ended */
+    bool hurries;                     /* its appends count as commits */
+};
+
+/* The follower has got records. They are background work, except in two cases:
+ *
+ * - Its last flush has reached what the leader had before. The leader then waits for it, so that it
+ *   can join the ISR (partition/isr.c).
+ * - It copies less than twice as fast as the leader's log grows. Rests could then keep it from ever
+ *   catching up. */
+void disk_budget_catch_up_note(struct disk_budget_catch_up *c, struct disk_budget_follower now,
+                               int64_t now_us);

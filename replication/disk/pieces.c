@@ -73,15 +73,36 @@ void pieces_turn_end(struct disk *d, struct pieces_turn *turn, int64_t written_b
     rest_deinit(&turn->rest);
 }
 
-/* --- Writing --- */
+/* --- Reading and writing --- */
+
+/* A small remainder would cost an operation of its own. */
+static int64_t piece_of(const struct pieces_turn *turn, int64_t size)
+{
+    return size < turn->write_bytes + turn->write_bytes / 4 ? size : turn->write_bytes;
+}
+
+int64_t pieces_read(struct disk *d, struct fs_file file, uint8_t *out, int64_t size,
+                    int64_t position)
+{
+    int64_t done = 0;
+    for (int64_t got = 0, bytes = 0; got == bytes && done < size; done += got) {
+        struct pieces_turn turn;
+        pieces_turn_begin(d, &turn);
+        bytes = piece_of(&turn, size - done);
+        got = d->below->read(d->below->arg, file, out + done, (size_t)bytes, position + done);
+        pieces_turn_end(d, &turn, 0);
+        if (got < 0)
+            return got;
+    }
+    return done;
+}
 
 void pieces_write_out(struct disk *d, struct fs_file file, int64_t position, int64_t size)
 {
     while (size > 0 && d->below->write_out != NULL && atomic_load(&d->pieces.on)) {
         struct pieces_turn turn;
         pieces_turn_begin(d, &turn);
-        /* A small rest would cost an operation of its own. */
-        int64_t bytes = size < turn.write_bytes + turn.write_bytes / 4 ? size : turn.write_bytes;
+        int64_t bytes = piece_of(&turn, size);
         struct meter_call *call = meter_begin(&d->meter, turn.began_us);
         d->below->write_out(d->below->arg, file, position, bytes);
         meter_end(call);
@@ -193,7 +214,7 @@ void pieces_free(struct disk *d, struct fs_file file, int64_t bytes)
     int64_t unit = cut_unit(),
             piece = (disk_budget_free_bytes(commits_of(d)) + unit - 1) / unit * unit;
     int64_t size = MIN(d->below->size(d->below->arg, file), bytes);
-    bool goes_on = atomic_load(&d->pieces.on);
+    bool goes_on = freeing_of(d, 0) != DISK_BUDGET_FREE_ALL;
     if (goes_on && size > piece)
         goes_on = d->below->take_unlinked != NULL &&
                   d->below->take_unlinked(d->below->arg, &file, path) == 0 &&

@@ -30,17 +30,19 @@ struct pieces_turn {
     struct list link;
     struct rest rest;
     int64_t began_us;
-    int64_t write_bytes; /* how much it may write */
+    int64_t write_bytes; /* how much it may read or write */
 };
 
 void pieces_init(struct pieces *p);
 void pieces_deinit(struct pieces *p);
 
-/* These two enclose one piece of work. The caller holds no lock. */
+/* These two enclose one piece of work. The first is called without a lock. */
 void pieces_turn_begin(struct disk *d, struct pieces_turn *turn);
 void pieces_turn_end(struct disk *d, struct pieces_turn *turn, int64_t written_bytes);
 
-/* As fs->write_out(). */
+/* As fs->read() and fs->write_out(). */
+int64_t pieces_read(struct disk *d, struct fs_file file, uint8_t *out, int64_t size,
+                    int64_t position);
 void pieces_write_out(struct disk *d, struct fs_file file, int64_t position, int64_t size);
 /* A background thread has written this range. It is written out once it has grown to a piece. */
 void pieces_wrote(struct disk *d, struct fs_file file, int64_t position, int64_t size);

@@ -1,13 +1,17 @@
 /* See write_back.h. */
 #include "replication/replicas/write_back.h"
 
+#include <unistd.h>
+
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 #include "replication/log/log_parts.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/replicas/replicas_internal.h"
 
-#define SMALL_BYTES  (64 << 10) /* a flush of so much costs no more than a commit */
+#define TINY_BYTES   (8 << 10) /* a quiet partition need not wait for those with much to copy */
+#define LOOK_US      250
+#define SMALL_BYTES  (64 << 10) /* so much is not worth an operation before the flush */
 #define CACHED_BYTES (1 << 20)
 #define CACHED_MS    10000      /* Linux waits 30 s, and then writes all files together */
 #define TURN_BYTES   (16 << 20) /* then the next replica has its turn */
@@ -71,6 +75,51 @@ static int64_t write_some(struct replica_entry *e, struct unwritten u) HOLDS(e->
     return size;
 }
 
+/* Also if nothing is left to flush, because the fetcher waits for the flush's end. */
+static void flush_now(struct replica_entry *e)
+{
+    loan_await_shown(e);
+    bool owed = e->write_back.owes_flush && state_is_open(e->state);
+    e->write_back.queued = e->write_back.owes_flush = false;
+    if (!owed)
+        return;
+    for (struct unwritten u; (u = unwritten_of(e)).first != NULL && u.bytes <= SMALL_BYTES;)
+        u.first->written_size = u.first->size; /* that is left to the flush */
+    flush_queue(e);
+}
+
+static bool is_flushing_below(const struct replica_entry *e, int64_t offset)
+{
+    return may_write(e) && e->flush == FLUSH_RUNNING &&
+           log_flushed_end_offset(partition_log(e->base.partition)) < offset;
+}
+
+/* The small flushes of many partitions make a piece together. This waits for the last of them. */
+static void flush_in_turn(struct replica_entry *e) HOLDS(e->base.lock)
+{
+    static _Thread_local int64_t bytes, piece_bytes; /* each log folder has one such thread */
+    struct disk *disk = &replica_log_dir(e)->disk;
+    struct pieces_turn turn;
+    bytes += may_write(e) && e->write_back.owes_flush ? MIN(unwritten_of(e).bytes, SMALL_BYTES) : 0;
+    if (bytes < MAX(piece_bytes, DISK_BUDGET_WRITE_BYTES_MIN)) {
+        flush_now(e);
+        return;
+    }
+    mutex_unlock(&e->base.lock);
+    pieces_turn_begin(disk, &turn);
+    mutex_lock(&e->base.lock);
+    flush_now(e);
+    int64_t end_offset = may_write(e) ? log_end_offset(partition_log(e->base.partition)) : 0;
+    while (is_flushing_below(e, end_offset)) {
+        mutex_unlock(&e->base.lock);
+        usleep(LOOK_US);
+        mutex_lock(&e->base.lock);
+    }
+    pieces_turn_end(disk, &turn, bytes);
+    piece_bytes = turn.write_bytes;
+    bytes = 0;
+}
+
 static void write_back_run(void *entry)
 {
     struct replica_entry *e = entry;
@@ -83,12 +132,8 @@ static void write_back_run(void *entry)
             break;
         done += write_some(e, u);
     }
-    loan_await_shown(e);
-    bool flushes = e->write_back.owes_flush && state_is_open(e->state);
-    e->write_back.queued = e->write_back.owes_flush = false;
-    if (flushes) /* also if nothing is left: the fetcher waits for its end */
-        flush_queue(e);
-    else if (e->write_caching)
+    flush_in_turn(e);
+    if (e->write_caching)
         write_back_appended(e);
     mutex_unlock(&e->base.lock);
     replica_unref(&e->base);
@@ -105,12 +150,14 @@ static void queue(struct replica_entry *e)
 
 void write_back_fetched(struct replica_entry *e, int64_t leader_watermark)
 {
-    if (is_out_of_sync(e))
-        disk_budget_catch_up_note(&e->write_back.catch_up,
-                                  log_end_offset(partition_log(e->base.partition)),
-                                  leader_watermark, clock_monotonic_us());
-    else
-        e->write_back.catch_up = (struct disk_budget_catch_up){0};
+    if (!is_out_of_sync(e)) {
+        e->write_back.catch_up.since_us = 0;
+        return;
+    }
+    const struct log *log = partition_log(e->base.partition);
+    struct disk_budget_follower now = {log_flushed_end_offset(log), log_end_offset(log),
+                                       leader_watermark};
+    disk_budget_catch_up_note(&e->write_back.catch_up, now, clock_monotonic_us());
 }
 
 bool write_back_defers(struct replica_entry *e)
@@ -119,7 +166,7 @@ bool write_back_defers(struct replica_entry *e)
         return false;
     /* What is being written out counts as written, and a flush would give it to the disk at
      * once. */
-    if (!e->write_back.queued && unwritten_of(e).bytes <= SMALL_BYTES)
+    if (!e->write_back.queued && unwritten_of(e).bytes <= TINY_BYTES)
         return false;
     e->write_back.owes_flush = true;
     queue(e);

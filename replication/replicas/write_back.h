@@ -17,7 +17,7 @@ struct replica_entry;
 /* Guarded by the replica's lock. */
 struct write_back {
     bool queued;
-    bool owes_flush;
+    bool owes_flush;    /* it was deferred */
     int64_t written_ms; /* when the last write-out began */
     struct disk_budget_catch_up catch_up;
 };

@@ -243,7 +243,6 @@ static bool item_settle(struct item *item, const struct store_call *call)
     item->memory_bytes = (int64_t)(sizeof(*item) + item->piece.bytes.capacity +
                                    item->piece.marks.capacity * sizeof(struct tier_mark));
     cache->counts.memory_bytes += item->memory_bytes;
-    cache->loads--;
     list_push_back(&cache->idle, &item->link);
     if (call->err == 0) {
         cache->counts.bytes += call->size;
@@ -284,6 +283,9 @@ static void load_done(struct store_call *call)
     cache->parts.loaded(cache->parts.arg, key.topic_id, key.partition);
     if (call->err == 0 && call->path != NULL)
         write_out(fs, call);
+    mutex_lock(&cache->lock);
+    cache->loads--; /* only now, so that reading ahead cannot outrun the disk */
+    mutex_unlock(&cache->lock);
     store_call_deinit(call);
     free(load);
 }
