@@ -40,6 +40,7 @@ static inline ssize_t with_errno(ssize_t result)
 ssize_t socket_send(int fd, const struct iovec *parts, int count, int flags);
 ssize_t socket_receive(int fd, const struct iovec *parts, int count, int flags);
 ssize_t file_write(int fd, const struct iovec *parts, int count, off64_t position);
+ssize_t file_send(int fd, int from, off64_t *position, size_t size);
 
 /* The C library writes for a stream in a way that cannot be replaced. This notes what it has
  * appended. A full disk does not refuse that. */

@@ -2,6 +2,7 @@
 #include <fcntl.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/sendfile.h>
 #include <unistd.h>
 
 #include "tests/world/machine/changes.h"
@@ -81,6 +82,16 @@ ssize_t pwrite64(int fd, const void *bytes, size_t size, off64_t position)
 }
 ALSO_NAMED(pwrite, pwrite64);
 
+/* It costs the disk's time, but neither takes space nor is lost in a power cut. */
+ssize_t file_send(int fd, int from, off64_t *position, size_t size)
+{
+    struct file *file = descriptor_of(fd)->file;
+    ssize_t sent = REAL(sendfile64)(fd, from, position, size);
+    if (file != NULL && sent > 0)
+        disk_dirty(file, lseek64(fd, 0, SEEK_CUR) - sent, sent);
+    return sent;
+}
+
 /* Files in memory are always cached. So the model decides now and then whether a file has left the
  * page cache. As in Linux, a read that misses starts to load it. */
 static bool is_cached(struct file *file)
@@ -104,7 +115,8 @@ ALSO_NAMED(preadv2, preadv64v2);
 
 ssize_t pread64(int fd, void *out, size_t size, off64_t position)
 {
-    struct file *file = descriptor_of(fd)->file;
+    struct stat64 st;
+    struct file *file = descriptor_of(fd)->file ?: file_of(fd, &st);
     int64_t done_ns = file != NULL ? disk_load(file, position, (int64_t)size) : 0;
     if (done_ns != 0)
         turn_wait(NULL, done_ns);

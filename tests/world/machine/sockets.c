@@ -256,7 +256,7 @@ ssize_t socket_send(int fd, const struct iovec *parts, int count, int flags)
 ssize_t sendfile64(int fd, int file, off64_t *position, size_t size)
 {
     if (is_real(fd))
-        return REAL(sendfile64)(fd, file, position, size);
+        return file_send(fd, file, position, size);
     uint8_t *at;
     ssize_t room = room_of(fd, 0, &at);
     if (room < 0)
