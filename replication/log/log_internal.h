@@ -166,3 +166,8 @@ static inline int64_t log_time_after(int64_t now_ms, int64_t delay_ms)
 {
     return now_ms > INT64_MAX - delay_ms ? INT64_MAX : now_ms + delay_ms;
 }
+
+/* Call it before records from `offset` on leave the log, because the checkpoint may have a higher
+ * recovery point. Without the note, a start would take them for lost, and records that are appended
+ * afterwards for flushed. 0 or -errno. */
+int log_note_truncation(struct log *log, int64_t offset) MUST_CHECK;

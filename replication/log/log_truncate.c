@@ -8,9 +8,7 @@
 #include "replication/log/log_journal.h"
 #include "replication/log/log_start.h"
 
-/* Notes a truncation, because the checkpoint may have a recovery point above `offset`. Without the
- * note, records that are appended after the truncation would be taken for flushed. */
-static int note_truncation(struct log *log, int64_t offset)
+int log_note_truncation(struct log *log, int64_t offset)
 {
     log->truncation_told = false;
     if (offset >= log->checkpoint_bound)
@@ -102,7 +100,7 @@ enum error_code log_truncate(struct log *log, int64_t offset, int64_t now_ms)
         if (err == 0)
             err = log_leave_journal(log);
         if (err == 0)
-            err = note_truncation(log, offset);
+            err = log_note_truncation(log, offset);
         if (err == 0)
             err = log_cutting_begin(log);
         if (err != 0)
@@ -143,7 +141,7 @@ enum error_code log_truncate_fully(struct log *log, int64_t offset)
     /* If this fails half way, the next checkpoint already tells of `offset`. */
     log->checkpoint_bound = MAX(log->checkpoint_bound, offset);
     if (err == 0)
-        err = note_truncation(log, 0);
+        err = log_note_truncation(log, 0);
     if (err == 0)
         err = log_cutting_begin(log);
     /* The epochs are cleared first. Otherwise, after a crash, those of removed records would stay,

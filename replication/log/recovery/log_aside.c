@@ -132,6 +132,8 @@ enum error_code log_set_aside(struct log *log, int64_t offset, struct log_aside 
         return ERR_NONE;
     int err = log_leave_journal(log); /* no replay would find a segment that was moved */
     if (err == 0)
+        err = log_note_truncation(log, how.empties ? 0 : offset);
+    if (err == 0)
         err = log_cutting_begin(log); /* the truncation that follows ends it */
     return err == 0 ? set_aside(log, offset, how, aside)
                     : log_disk_error(log, "set records aside", err);

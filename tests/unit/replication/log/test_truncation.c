@@ -1,4 +1,5 @@
 /* What recovery finds when the checkpoint is older than a truncation. */
+#include "replication/log/recovery/log_aside.h"
 #include "tests/unit/replication/log/log_fixture.h"
 
 /* Returns the recovery point that the next checkpoint would have. */
@@ -121,4 +122,27 @@ LOG_TEST(beginning_anew_below_the_checkpoint_hides_no_new_record)
     struct log *log = five_records(&config);
     assert_int_equal(log_truncate_fully(log, 2), ERR_NONE);
     assert_new_records_stay(log, 4);
+}
+
+/* Segments leave the log before the truncation that follows. */
+LOG_TEST(a_log_that_dies_while_its_end_is_set_aside_has_lost_nothing)
+{
+    struct log_config config = small_segments();
+    struct log *log = open_new(&config);
+    char aside[FS_PATH_MAX];
+    while (log->segments.count < 3)
+        append(log, 10, 0);
+    assert_int_equal(flush(log), ERR_NONE);
+    for (int empties = 0; empties < 2; empties++) {
+        int64_t checkpoint = recovery_point(log), offset = empties ? 0 : 10;
+        int64_t end = empties ? 0 : log->segments.items[0]->end_offset;
+        log_close(log);
+        log = reopen(&config, true, checkpoint);
+        assert_int_equal(log_set_aside(log, offset, (struct log_aside){.empties = empties}, aside),
+                         ERR_NONE);
+        log_close(log);
+        log = reopen(&config, false, checkpoint);
+        assert_int_equal(log_end_offset(log), end);
+    }
+    log_close(log);
 }
