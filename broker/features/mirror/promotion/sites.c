@@ -15,6 +15,7 @@
 #include "broker/features/mirror/schemas/follow.h"
 #include "broker/features/mirror/task/changes.h"
 #include "coord/image/image_tier.h"
+#include "coord/image/level.h"
 #include "proto/base/clock.h"
 #include "proto/base/order.h"
 #include "proto/text/names.h"
@@ -488,12 +489,14 @@ static bool unseal(struct turning *t)
 /* What the other site never got stays this cluster's own. */
 static bool state_hand_over(struct turning *t, const struct image_topic **topics, int32_t count)
 {
+    /* An older coordinator would leave the note about former members for its successor. */
+    bool expels = !t->turn->reverses && level_of(t->task->img) >= LEVEL_MIRROR_CORRECTIONS;
     access_hand_over(t->task, former_copied(t, "acls"), former_copied(t, "quotas"));
     if (former_copied_queues(t)) {
         group_settings_hand_over(t->task);
-        queue_starts_hand_over(t->task, !t->turn->reverses);
+        queue_starts_hand_over(t->task, expels);
     }
-    return offsets_hand_over(t->task, topics, count, !t->turn->reverses) &&
+    return offsets_hand_over(t->task, topics, count, expels) &&
            mirror_set(t->task, MIRROR_FAILED_OVER, SLICE_NULL) && schemas_hand_over(t->task);
 }
 
