@@ -37,7 +37,7 @@ struct run {
 struct folder {
     int64_t mark, number; /* of the last block with one of them */
     struct layout layout;
-    bool counts;
+    bool is_elsewhere, counts;
 };
 
 struct replay {
@@ -255,6 +255,46 @@ static int file_use(struct replay *r, int64_t noted_id)
 
 /* --- Layouts --- */
 
+static bool is_partition(const char *name)
+{
+    const char *dash = strrchr(name, '-');
+    return dash != NULL && dash[1] != '\0' && dash[1 + strspn(dash + 1, "0123456789")] == '\0';
+}
+
+static int note_mark(void *arg, const char *name)
+{
+    struct replay *r = arg;
+    int64_t mark;
+    if (!log_parse_name(name, LOG_MARK_SUFFIX, &mark) &&
+        !log_parse_name(name, LOG_LEFT_SUFFIX, &mark))
+        return 0;
+    MAP_FOR_EACH (each, &r->folders) {
+        struct folder *f = each->value;
+        f->is_elsewhere |= mark >= f->mark && mark - f->mark < LOG_MARKS_APART;
+    }
+    return 0;
+}
+
+/* A log on the shelf has taken its mark along. A new folder of its name must not be taken for
+ * it. */
+static int note_put_away(void *arg, const char *name)
+{
+    struct replay *r = arg;
+    char dir[FS_PATH_MAX];
+    if (is_partition(name) || strchr(name, '.') == NULL)
+        return 0;
+    snprintf(dir, sizeof(dir), "%s/%s", r->place->dir, name);
+    int err = r->place->fs->list(r->place->fs->arg, dir, note_mark, r);
+    return fs_is_short(err) ? err : 0; /* most of these are no folders */
+}
+
+static int put_away_find(struct replay *r)
+{
+    const struct fs *fs = r->place->fs;
+    int err = r->folders.count > 0 ? fs->list(fs->arg, r->place->dir, note_put_away, r) : 0;
+    return err == -ENOENT ? -EIO : err;
+}
+
 typedef int folder_step(struct replay *r, struct folder *f, const struct restoring *restoring);
 
 /* Returns the first -errno of a step, or else the highest result. */
@@ -267,7 +307,8 @@ static int folders_each(struct replay *r, folder_step *step)
         if (f->layout.metadata == NULL || MUTANT(MUTANT_LAYOUTS_IGNORED))
             continue;
         snprintf(dir, sizeof(dir), "%s/" SLICE_FMT, r->place->dir, SLICE_ARG(each->key));
-        int result = step(r, f, &(struct restoring){r->place->fs, dir, f->mark, &f->layout});
+        struct restoring restoring = {r->place->fs, dir, f->mark, &f->layout, f->is_elsewhere};
+        int result = step(r, f, &restoring);
         if (result < 0 && r->each == NULL)
             LOG_ERROR("cannot write an entry of the journal", "dir=%s reason=\"%s\"", dir,
                       strerror(-result));
@@ -317,6 +358,8 @@ static void replay_deinit(struct replay *r)
 static int write_all(struct replay *r, int64_t noted_id, size_t *segments)
 {
     int err = file_use(r, noted_id);
+    if (err == 0)
+        err = put_away_find(r);
     int state = err == 0 ? folders_each(r, make_files) : err;
     if (state == RESTORING_LACKS_FILES) {
         drain_drop(&r->drain);
@@ -334,8 +377,7 @@ static int note_loss(void *arg, const char *name)
 {
     const struct journal_place *place = arg;
     char dir[FS_PATH_MAX], path[FS_PATH_MAX + 32];
-    const char *dash = strrchr(name, '-');
-    if (dash == NULL || dash[1] == '\0' || dash[1 + strspn(dash + 1, "0123456789")] != '\0')
+    if (!is_partition(name))
         return 0;
     snprintf(dir, sizeof(dir), "%s/%s", place->dir, name);
     snprintf(path, sizeof(path), "%s/" LOG_LOSS_FILE, dir);
@@ -388,6 +430,8 @@ static int compare(const struct fs *fs, const char *dir, journal_visit *each, vo
     struct journal_place place = {.fs = fs, .dir = dir, .unit = JOURNAL_UNIT};
     struct replay r = {.place = &place, .each = each, .arg = arg};
     int found = file_use(&r, 0);
+    if (found == 0)
+        found = put_away_find(&r);
     *state = found == 0 ? folders_each(&r, look) : 0;
     replay_deinit(&r);
     return found == -ENOENT ? 0 : found != 0 ? found : MIN(*state, 0);

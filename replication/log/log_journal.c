@@ -33,9 +33,10 @@ int64_t log_unflushed_bytes(const struct log *log)
     return bytes;
 }
 
+/* The note of a loss needs the sync of the folder, which no layout replaces. */
 bool log_may_journal(const struct log *log)
 {
-    return !log->start_behind && !log->leaves_journal && !log->failed;
+    return !log->start_behind && !log->has_loss && !log->leaves_journal && !log->failed;
 }
 
 bool log_has_new_files(const struct log *log)

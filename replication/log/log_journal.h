@@ -2,7 +2,7 @@
  * A log's part in the journal of its log folder (replication/journal/README.md).
  *
  * An entry of the journal names a mark: an empty file <number>.journaled in the log's folder. Under
- * one mark, the bytes of a segment never change. So whatever cuts or replaces a segment calls
+ * one mark, the bytes of a segment never change. So whatever cuts, replaces or deletes one calls
  * log_leave_journal() first, which makes all entries void.
  *
  *   no file --join--> N.journaled --leave--> N+1.unjournaled --join--> N+1.journaled

@@ -20,10 +20,11 @@ static void retain(struct replica_entry *e, struct age age)
 {
     struct log *log = partition_log(e->base.partition);
     int64_t active = log_active_segment(log)->base_offset;
+    bool journaled = log_has_mark(log);
     int gone = partition_apply_retention(e->base.partition, age);
     if (gone > 0 || log_active_segment(log)->base_offset != active)
         e->as_closed = false;
-    if (gone > 0 && log_last_deleted(log)->journaled)
+    if (gone > 0 && journaled)
         writer_hurry(replica_log_dir(e)->writer);
     e->start_unnoted |= gone > 0;
     replica_changed(e);

@@ -5,21 +5,18 @@
 #include "proto/base/logging.h"
 #include "proto/base/waiting.h"
 #include "replication/log/log_internal.h"
+#include "replication/log/log_journal.h"
 #include "replication/log/log_tail.h"
-#include "replication/log/segments/owed.h"
 
 int log_delete_first(struct log *log, int64_t now_ms)
 {
     struct segment *seg = log->segments.items[0];
-    int err = segment_rename_deleted(seg);
+    int err = seg->journaled ? log_leave_journal(log) : 0; /* a replay would make it again */
+    if (err == 0)
+        err = segment_rename_deleted(seg);
     if (err != 0)
         return err;
     vec_remove(&log->segments, 0);
-    unsigned owed = owed_files(seg) & ~(unsigned)OWED_INDEXES;
-    if (owed != 0) { /* the log must still find them when it leaves the journal */
-        owed_add(log->segments.items[0], owed);
-        log->segments.items[0]->journaled = true;
-    }
     struct log_deleted deleted = {seg, log_time_after(now_ms, log->config.file_delete_delay_ms)};
     vec_push(&log->deleted, deleted);
     return 0;

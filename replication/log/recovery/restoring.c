@@ -17,7 +17,7 @@
 /* What the folder has. */
 struct look {
     const struct restoring *r;
-    bool has_mark, has_successor, is_torn;
+    bool has_mark, has_successor, is_same, is_torn;
     VEC(int64_t) segments; /* ascending */
 };
 
@@ -40,32 +40,40 @@ static int note_name(void *arg, const char *name)
     return 0;
 }
 
-/* Retention deletes from the front, and after the mark was made. */
 static bool lacks_segment(const struct look *k, int64_t base)
 {
     FOR_EACH (found, k->segments.items, (ptrdiff_t)k->segments.count)
         if (*found == base)
             return false;
-    return !k->has_mark || k->segments.count == 0 || k->segments.items[0] < base;
+    return true;
+}
+
+static int metadata_compare(struct look *k)
+{
+    const struct layout *l = k->r->layout;
+    char path[PATH_SIZE], *text = NULL;
+    path_of(k->r, LOG_METADATA_FILE, path);
+    int err = fs_read_text(k->r->fs, path, &text, LAYOUT_TEXT_BYTES_MAX);
+    k->is_same = err == 0 && strcmp(text, l->metadata) == 0;
+    k->is_torn = (l->flags & LAYOUT_FIRST) && !k->is_same &&
+                 (err == -ENOENT || (err == 0 && strncmp(text, l->metadata, strlen(text)) == 0));
+    free(text);
+    return err == -ENOENT || err == -EFBIG ? 0 : err;
 }
 
 static int look(struct look *k)
 {
     const struct restoring *r = k->r;
     const struct layout *l = r->layout;
-    char path[PATH_SIZE], *text = NULL;
     int err = r->fs->list(r->fs->arg, r->dir, note_name, k);
     if (err != 0)
         return err == -ENOENT || err == -ENOTDIR ? RESTORING_VOID : err;
-    err = fs_read_text(r->fs, path_of(r, LOG_METADATA_FILE, path), &text, LAYOUT_TEXT_BYTES_MAX);
-    if (err != 0 && err != -ENOENT && err != -EFBIG)
+    bool has_left = (k->has_successor || r->is_elsewhere) && !MUTANT(MUTANT_LEFT_MARK_RETURNS);
+    if (!k->has_mark && has_left)
+        return RESTORING_VOID;
+    if ((!k->has_mark || (l->flags & LAYOUT_FIRST)) && (err = metadata_compare(k)) != 0)
         return err;
-    bool is_same = err == 0 && strcmp(text, l->metadata) == 0;
-    k->is_torn = (l->flags & LAYOUT_FIRST) && !is_same &&
-                 (err == -ENOENT || (err == 0 && strncmp(text, l->metadata, strlen(text)) == 0));
-    free(text);
-    bool has_left = k->has_successor && !MUTANT(MUTANT_LEFT_MARK_RETURNS);
-    if (!k->has_mark && (has_left || !(is_same || k->is_torn)))
+    if (!k->has_mark && !k->is_same && !k->is_torn)
         return RESTORING_VOID;
     bool lacks = !k->has_mark || k->is_torn;
     FOR_EACH (base, l->segments.items, (ptrdiff_t)l->segments.count)
@@ -112,16 +120,28 @@ static int make_file(const struct restoring *r, const char *path)
     return err;
 }
 
-/* partition.metadata is written even if it seems whole. After a failed sync, the page cache has
- * bytes that the disk lacks. */
+/* It is written even if it seems whole: after a failed sync, the page cache has bytes that the disk
+ * lacks. It is not emptied first, because another power cut would leave it torn. */
+static int metadata_write(const struct restoring *r)
+{
+    char path[PATH_SIZE];
+    struct fs_file file;
+    int err = r->fs->open(r->fs->arg, path_of(r, LOG_METADATA_FILE, path), FS_CREATE, &file);
+    if (err != 0)
+        return err;
+    err = fs_write_at(r->fs, file, r->layout->metadata, strlen(r->layout->metadata), 0);
+    r->fs->close(r->fs->arg, file);
+    return err;
+}
+
 static int make_files(struct look *k)
 {
     const struct restoring *r = k->r;
     const struct layout *l = r->layout;
     char path[PATH_SIZE];
     int err = k->is_torn && !k->has_mark ? empty(k) : 0;
-    if (err == 0 && (l->flags & LAYOUT_FIRST))
-        err = fs_put_text(r->fs, path_of(r, LOG_METADATA_FILE, path), l->metadata);
+    if (err == 0 && (l->flags & LAYOUT_FIRST) && (k->is_same || k->is_torn))
+        err = metadata_write(r);
     if (err == 0 && (l->flags & LAYOUT_GAPS))
         err = make_file(r, path_of(r, LOG_GAPS_FILE, path));
     if (err == 0 && (l->flags & LAYOUT_MIXED_EPOCHS))
@@ -211,5 +231,7 @@ int restoring_make_epochs(const struct restoring *r)
     if (err == 0 && (is_lost || (r->layout->flags & LAYOUT_EPOCHS)))
         err = epochs_settle(&e);
     epochs_deinit(&e);
-    return err;
+    if (err != 0) /* opening the log rebuilds it, and an error there harms no other log */
+        err = r->fs->remove(r->fs->arg, path);
+    return err == -ENOENT ? 0 : err;
 }

@@ -8,6 +8,7 @@
  *   the folder has                              because                          the layout
  *   the mark                                                                     counts
  *   a successor of the mark                     the log has left the journal     is void
+ *   neither, but another folder has one         the log was put away             is void
  *   neither, and the same partition.metadata    the mark was never synced        counts
  *   neither, and a torn partition.metadata      nothing in it was ever synced    counts if first
  *   neither, and another partition.metadata     it is another log                is void
@@ -24,6 +25,7 @@ struct restoring {
     const char *dir;
     int64_t mark;
     const struct layout *layout;
+    bool is_elsewhere; /* a folder that was put away has the mark, or a successor */
 };
 
 enum restoring_state { RESTORING_VOID, RESTORING_WHOLE, RESTORING_LACKS_FILES };

@@ -23,13 +23,22 @@ void owed_forget(struct segment *seg, unsigned files)
     atomic_fetch_and(&seg->owed, ~files);
 }
 
-/* A file is missing if the log was removed meanwhile. A NULL name means the folder itself. */
+/* A file is missing if the log was removed meanwhile. */
 static int sync_in(const struct fs *fs, const char *dir, const char *name)
 {
     char path[FS_PATH_MAX + 32];
-    snprintf(path, sizeof(path), "%s/%s", dir, name != NULL ? name : "");
-    int err = name != NULL ? fs_sync_path(fs, path) : fs->sync_dir(fs->arg, dir);
+    snprintf(path, sizeof(path), "%s/%s", dir, name);
+    int err = fs_sync_path(fs, path);
     return err == -ENOENT ? 0 : err;
+}
+
+/* If the folder is gone, a power cut must not bring it back without its files. */
+static int sync_names(const struct fs *fs, const char *dir)
+{
+    char parent[FS_PATH_MAX];
+    int err = fs->sync_dir(fs->arg, dir);
+    fs_folder_of(dir, parent);
+    return err == -ENOENT ? fs->sync_dir(fs->arg, parent) : err;
 }
 
 static int files_sync(struct segment *seg, unsigned files)
@@ -41,7 +50,7 @@ static int files_sync(struct segment *seg, unsigned files)
         err = sync_in(seg->fs, dir, LOG_METADATA_FILE);
     if (err == 0 && (files & OWED_EPOCHS))
         err = sync_in(seg->fs, dir, LOG_EPOCHS_FILE);
-    return err == 0 && (files & OWED_FOLDER) ? sync_in(seg->fs, dir, NULL) : err;
+    return err == 0 && (files & OWED_FOLDER) ? sync_names(seg->fs, dir) : err;
 }
 
 int owed_pay(struct segment *seg)

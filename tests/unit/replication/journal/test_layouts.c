@@ -1,5 +1,6 @@
 /* New logs, segments and epochs that are durable only in the journal. */
 #include "replication/journal/replay.h"
+#include "replication/log/log_doubt.h"
 #include "tests/unit/replication/journal/journal_fixture.h"
 
 #define LOGS 20
@@ -122,8 +123,6 @@ JOURNAL_TEST(a_power_cut_may_take_any_names)
     static const char *const names[] = {LOG_MARK_SUFFIX, "00.log",          "01.log",
                                         "02.log",        LOG_METADATA_FILE, LOG_EPOCHS_FILE};
     for (int lost = 0; lost < 1 << ARRAY_COUNT(names); lost++) {
-        if ((lost & 3) == 2 && (lost & 12) != 12)
-            continue; /* that is what retention leaves */
         struct replicas *rs = start();
         for (int epoch = 1; epoch <= 3; epoch++) {
             struct replica *r = lead_as(rs, topic_t, 0, epoch);
@@ -174,8 +173,14 @@ JOURNAL_TEST(a_segment_that_retention_has_deleted_does_not_return)
     acked(rs, r);
     roll(r);
     int64_t end = acked(rs, r);
+    struct log_config config = log_config_default();
+    config.retention_bytes = config.file_delete_delay_ms = 0;
+    mutex_lock(&r->lock);
+    log_configure(log_of(r), &config);
+    assert_int_equal(log_retain(log_of(r), 1000, end - 1, (struct log_expiry){0}), 1);
+    log_remove_deleted(log_of(r), 1000);
+    mutex_unlock(&r->lock);
     lose_power(rs);
-    lose_name("00000000000000000000.");
     rs = start();
     assert_whole(rs, 0, end);
     assert_int_equal(access(in_first("t-0/00000000000000000000.log"), F_OK), -1);
@@ -214,6 +219,57 @@ JOURNAL_TEST(a_folder_that_was_never_synced_keeps_no_batch_but_the_journals)
     assert_whole(rs, 0, end);
     assert_int_equal(access(in_first("t-0/00000000000000000001.log"), F_OK), -1);
     replicas_close(rs);
+}
+
+JOURNAL_TEST(a_log_on_the_shelf_is_not_made_again_in_a_new_folder_of_its_name)
+{
+    char kept[FS_PATH_MAX];
+    struct replicas *rs = start();
+    acked(rs, leader(rs, 0));
+    lose_power(rs);
+    partition_folder_name(in_first("t-0"), topic_t, "-stray", kept);
+    assert_int_equal(rename(in_first("t-0"), kept), 0);
+    assert_int_equal(mkdir(in_first("t-0"), 0700), 0);
+    replicas_close(start());
+    assert_int_equal(access(in_first("t-0/00000000000000000000.log"), F_OK), -1);
+}
+
+JOURNAL_TEST(a_log_that_may_lack_records_syncs_its_own_folder)
+{
+    struct replicas *rs = start();
+    struct replica *r = leader(rs, 0);
+    mutex_lock(&r->lock);
+    assert_int_equal(log_note_loss(log_of(r)), 0);
+    assert_false(log_may_journal(log_of(r)));
+    mutex_unlock(&r->lock);
+    replicas_close(rs);
+}
+
+static const char *unreadable;
+
+static int open_but_one(void *arg, const char *path, enum fs_open_mode mode, struct fs_file *file)
+{
+    bool fails = strstr(path, unreadable) != NULL && access(path, F_OK) == 0;
+    return fails ? -EIO : disk_open(arg, path, mode, file);
+}
+
+JOURNAL_TEST(a_small_file_that_cannot_be_read_does_not_stop_the_replay)
+{
+    static const char *const names[] = {"t-0/" LOG_EPOCHS_FILE, "t-0/" LOG_METADATA_FILE};
+    FOR_EACH (name, names, (ptrdiff_t)ARRAY_COUNT(names)) {
+        struct replicas *rs = start();
+        acked_beside(rs, leader(rs, 0));
+        acked(rs, leader(rs, 0));
+        int64_t end = acked(rs, leader(rs, 1));
+        lose_power(rs);
+        unreadable = *name;
+        disk.fs.open = open_but_one;
+        rs = start();
+        assert_whole(rs, 1, end);
+        replicas_close(rs);
+        assert_int_equal(journal_teardown(state), 0);
+        assert_int_equal(journal_setup(state), 0);
+    }
 }
 
 static int64_t recovery_point_of(struct replica *r)
