@@ -386,6 +386,7 @@ static void link_begin(struct node *n)
                                .throttle = n->replica_throttle,
                                .disconnect = on_roles_lost,
                                .arg = n,
+                               .net = &n->net,
                                .thread = net_control_thread(&n->net),
                                .tls = relay_tls(n->relay),
                                .listeners_count = n->config.listeners_count};

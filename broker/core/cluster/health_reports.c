@@ -19,6 +19,7 @@ struct health_reports {
     struct health_advice advice;
     int64_t probed_ms, turned_ms;
     int64_t needed_ms; /* the last time at which clients had no better broker to go to */
+    bool held_up;      /* a folder that hangs holds up a network thread */
     bool stale;        /* the controller has fenced it, and knows that its metadata is old */
     bool serves;       /* it has had a lease since its clients were last sent away */
     int8_t demoted;    /* in the image whose roles it has taken over */
@@ -48,11 +49,13 @@ static int folders_count(const struct health_reports *h)
 static void folders_watch(struct health_reports *h)
 {
     struct troubles *t = h->parts->self->troubles;
+    int64_t stall_ms = health_stall_ms(h->session_ms), stalled_ms = 0;
     for (int i = 0; i < folders_count(h); i++) {
         struct folder_health f = replicas_folder_health(h->parts->replicas, i);
         struct health_folder times = {
             .stalled_ms = f.stalled_ms, .sync_age_ms = f.sync_age_ms, .failed = f.failed};
-        if (health_folder_hangs(&times, health_stall_ms(h->session_ms)))
+        stalled_ms = MAX(stalled_ms, f.stalled_ms);
+        if (health_folder_hangs(&times, stall_ms))
             troubles_set(t, TROUBLE_SYNCS, -1, f.path, "writes or syncs hang");
         else
             troubles_clear(t, TROUBLE_SYNCS, -1, f.path);
@@ -60,6 +63,7 @@ static void folders_watch(struct health_reports *h)
         if (h->advice.measure || MIN(f.stalled_ms, f.sync_age_ms) >= 2 * PROBE_MS)
             replicas_folder_probe(h->parts->replicas, i);
     }
+    h->held_up = stalled_ms >= PROBE_MS && net_stuck_ms(h->parts->net) >= stall_ms / 2;
 }
 
 /* Without a quorum no broker has a lease, so clients may as well wait here. And a process that was
@@ -132,7 +136,8 @@ void health_reports_send(struct health_reports *h, struct arena *arena,
                                                       .sync_age_ms = f.sync_age_ms,
                                                       .full = f.full,
                                                       .failed = f.failed};
-        if ((h->advice.folders & health_folder_bit(i)) != 0)
+        /* Each network thread serves the partitions of all folders. */
+        if ((h->advice.folders & (h->held_up ? HEALTH_ALL_FOLDERS : health_folder_bit(i))) != 0)
             replicas_folder_each(h->parts->replicas, i, partition_add, &list);
     }
     demotion_partitions_sort(&list);

@@ -26,6 +26,7 @@ struct link_parts {
     const struct peers *peers;
     void (*disconnect)(void *arg); /* ends the connections of clients */
     void *arg;
+    struct net *net;
     struct net_thread *thread;
     struct tls *tls; /* of CONTROLLER ports; NULL: they are plain */
     /* The addresses of this broker that the cluster is told. An empty host or a wildcard stands for

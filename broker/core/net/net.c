@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "coord/quorum/hosts.h"
+#include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/wakeup.h"
 
@@ -269,6 +270,25 @@ void net_call(struct net_thread *thread, void (*fn)(void *arg), void *arg)
     struct net_call_message *call = mem_zalloc(sizeof(*call));
     *call = (struct net_call_message){.message.run = call_run, .fn = fn, .arg = arg};
     net_post(thread, &call->message);
+}
+
+static void pong(void *arg)
+{
+    struct net_thread *thread = arg;
+    thread->pinged_ms = 0;
+}
+
+int64_t net_stuck_ms(struct net *net)
+{
+    int64_t now_ms = clock_monotonic_ms(), stuck_ms = 0;
+    for (int i = 0; i < net->count; i++) {
+        int64_t pinged_ms = 0;
+        if (atomic_compare_exchange_strong(&net->threads[i].pinged_ms, &pinged_ms, now_ms))
+            net_call(&net->threads[i], pong, &net->threads[i]);
+        else
+            stuck_ms = MAX(stuck_ms, now_ms - pinged_ms);
+    }
+    return stuck_ms;
 }
 
 void net_call_wait(struct net_thread *thread, void (*fn)(void *arg), void *arg)

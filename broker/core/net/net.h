@@ -20,7 +20,8 @@ struct net_thread {
     bool started;
     struct list conns; /* NET thread only: struct conn.link */
     int index;
-    struct hosts *hosts; /* that of struct net */
+    _Atomic int64_t pinged_ms; /* of the ping that it has not answered; 0: none */
+    struct hosts *hosts;       /* that of struct net */
 };
 
 #define NET_SIDES_MAX 4
@@ -76,3 +77,6 @@ void net_wake(struct net_thread *thread);
 void net_call(struct net_thread *thread, void (*fn)(void *arg), void *arg);
 /* Runs fn(arg) on that thread and waits for its end. It must not be called on a network thread. */
 void net_call_wait(struct net_thread *thread, void (*fn)(void *arg), void *arg);
+/* Pings all threads, and returns the age of the oldest ping of an earlier call that has no answer.
+ * It does not wait. */
+int64_t net_stuck_ms(struct net *net);

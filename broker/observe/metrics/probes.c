@@ -25,35 +25,18 @@ struct probes {
     struct services from;
     bool is_broker;
     _Atomic int64_t started_ms; /* 0: not yet */
-    _Atomic int pings;          /* network threads that have not answered */
     _Atomic bool surveying;
     _Atomic bool linked; /* it stays true, so that a peer that gets sick changes nothing */
     struct mutex lock;
     char cut[CUT_SIZE]; /* guarded by lock; what the last survey found */
     /* HTTP thread only */
     char said[CUT_SIZE + DEMOTION_CAUSE_SIZE + 2 * VERDICT_TEXT_SIZE];
-    int64_t pinged_ms;
     bool caught_up;
 };
 
-static void pong(void *arg)
-{
-    struct probes *p = arg;
-    p->pings--;
-}
-
-/* Nothing waits here: a probe looks at the answers to the pings of an earlier one. */
 static const char *why_not_live(struct probes *p)
 {
-    int64_t now_ms = clock_monotonic_ms();
-    if (p->pings > 0)
-        return now_ms - p->pinged_ms > STUCK_MS ? "A network thread is stuck.\n" : NULL;
-    int count = p->from.net->count;
-    p->pinged_ms = now_ms;
-    p->pings = count;
-    for (int i = 0; i < count; i++)
-        net_call(&p->from.net->threads[i], pong, p);
-    return NULL;
+    return net_stuck_ms(p->from.net) > STUCK_MS ? "A network thread is stuck.\n" : NULL;
 }
 
 /* A partition without a leader does not count: it waits for another node. */

@@ -1,6 +1,7 @@
 """The times of demotions in docs/recovery.md. tests/harms has each harm on a real kernel."""
 import contextlib
 import re
+import threading
 import time
 
 import pytest
@@ -9,7 +10,8 @@ from commands import command
 from load import Load
 from messages import ask
 from millrace_cluster import until
-from model import HANGS_IN_SYNCS, MODEL, MS
+from model import HANGS_IN_CHANGES, HANGS_IN_SYNCS, HANGS_NEVER, MODEL, MS
+from raw.wire import Closed
 
 DEMOTED, WELL = "demoting a broker", "a demoted broker is well again"
 PARTITIONS = 6
@@ -53,6 +55,11 @@ def writing(cluster, topic):
         yield
         load.await_acks(time.monotonic(), 5)
     load.check(cluster.bootstrap())
+
+
+def write_or_be_sent_away(cluster, topic):
+    with contextlib.suppress(OSError, Closed):
+        cluster.write(topic, [b"a record"])
 
 
 def busy(cluster):
@@ -134,6 +141,27 @@ def test_a_restart_waits_for_a_slow_replica_only_until_it_has_caught_up(cluster)
     assert command(cluster, "restart-check", other, "--wait").returncode == 0
     cluster.stop(other)
     until(lambda: all(slow in p.isr for p in partitions(cluster, "busy")), 5, "its joining")
+
+
+def test_a_good_disk_keeps_its_roles_until_the_other_holds_up_a_network_thread(make_cluster):
+    cluster = make_cluster(0)
+    cluster.disks = 2
+    cluster.up(3)
+    node, other = plain_brokers(cluster)
+    cluster.create_on("good", [node, other, cluster.controller()])
+    cluster.create_on("bad", [node], min_insync_replicas="1")
+    assert (cluster.data(node, 1) / "bad-0").exists()
+    disk, leaders, writers = MODEL.hosts[node].disks[1], [], []
+    for hangs in HANGS_IN_SYNCS, HANGS_IN_CHANGES:
+        disk.hangs = hangs
+        writers.append(threading.Thread(target=write_or_be_sent_away, args=(cluster, "bad")))
+        writers[-1].start()
+        time.sleep(4)
+        leaders.append(cluster.partition("good", node=other).leader)
+    disk.hangs = HANGS_NEVER
+    for writer in writers:
+        writer.join()
+    assert logged(cluster, DEMOTED) and leaders == [node, other]
 
 
 def test_a_node_returns_later_the_second_time(cluster):
