@@ -1,4 +1,5 @@
 /* What consumers read, and what replicas have, against the history. */
+#include "replication/log/log_purges.h"
 #include "tests/sim/partition/world.h"
 
 bool is_asked(const struct node *node)
@@ -19,6 +20,7 @@ struct reader {
     int64_t told_from;
     VEC(struct aborted_txn) aborts;
     int aborted_batches;
+    int64_t purged_end; /* see compaction_check() */
 };
 
 static void note_aborted(void *arg, int64_t producer_id, int64_t first_offset)
@@ -85,7 +87,7 @@ static void read_all(struct reader *r, struct slice batches, enum copy copy)
     read_batches(r, batches);
     skip_to(r, r->end);
     if (r->c->w->plan.compacts)
-        compaction_check(r->c, r->who, r->present, from, r->end, copy);
+        r->purged_end = compaction_check(r->c, r->who, r->present, from, r->end, copy);
     free(r->present);
     vec_deinit(&r->aborts);
 }
@@ -136,6 +138,11 @@ void check_replica(struct node *node, struct cluster *c, int64_t from)
         log_each_aborted(p->log, r.told_from, end, note_aborted, &r);
     read_all(&r, buffer_slice(&bytes), COPY_REPLICA);
     buffer_deinit(&bytes);
+    /* A store or a source does not tell what it has purged, and an unclean leader forgets it. */
+    if (!c->w->plan.mirrors && !c->has_store && c->unclean_step == 0 &&
+        r.purged_end > log_purges(p->log).end_offset)
+        fail(c->w, "%s would not tell a follower that it lacks the tombstone at %lld", node->name,
+             (long long)r.purged_end - 1);
     int64_t stable = log_last_stable_offset(p->log, p->high_watermark);
     if (stable < MIN(end, p->high_watermark) && stable > log_start_offset(p->log) &&
         c->history.items[stable].kind == RECORD && !partition_is_mirrored(p) &&

@@ -146,13 +146,14 @@ static bool has_its_marker(const struct cluster *c, const bool *present, int64_t
 /* A tombstone or a marker may be missing only if all that it covers is. With what
  * compaction_may_remove() allows, a consumer of the copy then ends with the right value of each
  * key. */
-void compaction_check(struct cluster *c, const char *who, const bool *present, int64_t from,
-                      int64_t end, enum copy copy)
+int64_t compaction_check(struct cluster *c, const char *who, const bool *present, int64_t from,
+                         int64_t end, enum copy copy)
 {
     const struct plan *plan = &c->w->plan;
     /* A copy of two logs may have an old value from one, and lack its replaced tombstone. */
     bool of_one_log = copy != COPY_REPLICA && !plan->mirrors && !plan->switches && !plan->late_ms;
     int64_t tombstones[KEYS] = {0}; /* missing ones, above `at` */
+    int64_t purged_end = 0;
     for (int64_t at = end - 1; at >= from; at--) {
         struct entry *e = &c->history.items[at];
         enum fate fate = e->kind == RECORD ? fate_of(c, at) : EITHER;
@@ -164,6 +165,7 @@ void compaction_check(struct cluster *c, const char *who, const bool *present, i
         if (present[at] && fate == COMMITTED && tombstones[e->key] > 0)
             fail(c->w, "%s has offset %lld without the tombstone at %lld", who, (long long)at,
                  (long long)tombstones[e->key]);
+        purged_end = MAX(purged_end, purged ? at + 1 : 0);
         if (purged || (of_one_log && !present[at] && e->value < 0 && fate == COMMITTED))
             tombstones[e->key] = at;
         const struct entry *next = copy == COPY_FINAL_STORE && present[at] && e->kind == RECORD
@@ -179,4 +181,5 @@ void compaction_check(struct cluster *c, const char *who, const bool *present, i
         COUNT(c->w, tombstones_gone, purged);
         COUNT(c->w, markers_gone, entry_is_marker(e));
     }
+    return purged_end;
 }

@@ -273,9 +273,10 @@ bool compaction_may_remove(struct cluster *c, int64_t offset);
 void compaction_note_loss(struct cluster *c, int64_t end);
 /* Whether a later record with its key lets the record go. */
 bool compaction_may_replace(const struct cluster *c, int64_t offset);
-/* present[offset] tells which records from `from` to `end` a copy has. */
-void compaction_check(struct cluster *c, const char *who, const bool *present, int64_t from,
-                      int64_t end, enum copy copy);
+/* present[offset] tells which records from `from` to `end` a copy has. Returns the end of the last
+ * tombstone that it has purged. */
+int64_t compaction_check(struct cluster *c, const char *who, const bool *present, int64_t from,
+                         int64_t end, enum copy copy);
 
 /* tier.c */
 void tier_plan(struct world *w);
