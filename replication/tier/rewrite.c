@@ -67,13 +67,12 @@ static int filter_batch(void *arg, struct slice batch, const struct batch_header
     struct batch_header kept;
     if (h->base_offset >= g->round->map_end)
         return add(g, batch);
-    if (ends_open(g, h)) {
+    bool stays = ends_open(g, h);
+    if (stays)
         (void)compact_txns_control(&g->reader.txns, h, batch, &unused);
-        return add(g, batch);
-    }
     buffer_clear(&g->kept);
-    g->filter.purges = batch_next_offset(h) <= g->round->dirty_offset;
-    int err = compact_filter_batch(&g->filter, batch, h, &g->kept, &unused);
+    int err = stays ? compact_filter_keep_marker(&g->filter, batch, h, &g->kept)
+                    : compact_filter_batch(&g->filter, batch, h, &g->kept, &unused);
     struct slice rest = buffer_slice(&g->kept);
     g->changed = g->changed || !slice_equal(rest, batch);
     if (err != 0 || rest.size == 0)
@@ -260,10 +259,11 @@ int rewrite_step(struct job *job, struct tier_round *round, int64_t *moved_bytes
         .filter = {.map = &round->map,
                    .txns = &g.reader.txns,
                    .producers = &no_producers,
-                   .dirty_offset = INT64_MAX,
+                   .dirty_offset = round->dirty_offset,
                    .map_end_offset = round->map_end,
                    .now_ms = job->options->age.ms,
                    .delete_retention_ms = job->config.delete_retention_ms,
+                   .purges = true,
                    .stats = &g.stats},
         .builder = {.chunk_bytes = job->options->chunk_bytes, .base_offset = first.base_offset}};
     FOR_EACH (id, round->open.items, round->open.count)

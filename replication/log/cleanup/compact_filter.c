@@ -108,6 +108,27 @@ static int write_empty(const struct batch_header *h, struct buffer *out)
     return err;
 }
 
+int compact_filter_keep_marker(struct compact_filter *f, struct slice batch,
+                               const struct batch_header *h, struct buffer *out)
+{
+    struct batch_header plain = *h;
+    struct slice body;
+    struct kept kept;
+    if (!batch_has_delete_horizon(h)) {
+        buffer_append_slice(out, batch);
+        return 0;
+    }
+    int err = batch_body(batch, h, COMPACT_INFLATED_MAX, &f->scratch, &body);
+    if (err != 0)
+        return err == -ENOMEM ? err : -EBADMSG;
+    plain.attributes &= ~BATCH_HORIZON;
+    err = gather(f, &plain, body, -1, &kept);
+    if (err == 0)
+        err = finish(&kept, &plain, out);
+    batch_builder_deinit(&kept.builder);
+    return err;
+}
+
 int compact_filter_batch(struct compact_filter *f, struct slice batch, const struct batch_header *h,
                          struct buffer *out, struct aborted_txn *aborted)
 {
@@ -128,6 +149,10 @@ int compact_filter_batch(struct compact_filter *f, struct slice batch, const str
         f->purged_end_offset = batch_next_offset(h);
     if (discard)
         return keep_empty ? write_empty(h, out) : 0;
+    if (control && !discardable && batch_has_delete_horizon(h)) {
+        f->stats->records_kept += h->records_count;
+        return compact_filter_keep_marker(f, batch, h, out);
+    }
 
     struct slice body;
     struct kept kept;

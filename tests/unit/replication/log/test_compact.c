@@ -278,6 +278,38 @@ LOG_TEST(a_tombstone_never_goes_in_the_round_that_first_sees_it)
     log_close(log);
 }
 
+/* The marker is copied with a horizon that has passed, and its record is replaced only later. */
+LOG_TEST(a_marker_gets_its_time_after_the_last_record_of_its_transaction)
+{
+    struct log_config config = compacted();
+    struct log *log = open_new(&config);
+    struct batch_builder b;
+    for (int control = 0; control < 2; control++) {
+        struct buffer bytes = {0};
+        batch_builder_init(&b);
+        b.header.attributes |= BATCH_TRANSACTIONAL | (control ? BATCH_CONTROL | BATCH_HORIZON : 0);
+        b.header.producer_id = b.header.producer_epoch = b.header.base_timestamp = 1;
+        b.header.base_sequence = -control;
+        batch_builder_append(&b, 1000, control ? SLICE("\0\0\0\1") : SLICE("k1"),
+                             SLICE("\0\0\0\0\0\0"), SLICE_NULL, 0);
+        assert_int_equal(batch_builder_finish(&b, CODEC_NONE, CODEC_LEVEL_DEFAULT, &bytes), 0);
+        assert_int_equal(log_append(log, bytes.data, bytes.size, 0, 1000, &(int64_t){0}), ERR_NONE);
+        batch_builder_deinit(&b);
+        buffer_deinit(&bytes);
+    }
+    roll_and_compact(log, 5000);
+    producers_expire(&log->producers, 1, 0); /* or its emptied batch would keep the marker */
+    for (int round = 0; round < 3; round++) {
+        append_key(log, 1, "newer");
+        roll_and_compact(log, 5000);
+        assert_int_equal(read_content(log).offsets[0], 1);
+    }
+    append_key(log, 1, "newer");
+    roll_and_compact(log, 6000);
+    assert_true(read_content(log).offsets[0] > 1);
+    log_close(log);
+}
+
 LOG_TEST(the_longest_delays_do_not_wrap_around)
 {
     struct log_config config = compacted();
