@@ -367,6 +367,22 @@ def test_a_failback_deletes_old_records_only_if_they_have_expired_or_if_told(sit
     east.await_values("old", "v")
 
 
+def test_keep_longer_does_not_hide_what_a_compacted_topic_loses_by_its_cut(sites):
+    east, west = sites
+    east.create("keyed", cleanup_policy="compact,delete")
+    for key in "abc":
+        assert east.send("keyed", ["v"], key=key) == []
+    west.mirror("create")
+    west.await_values("keyed", "vvv")
+    west.mirror("promote", "--yes")
+    with west.cluster.connect(1) as conn:
+        assert api.delete_records(conn, "keyed", 2) == (2, 0)
+    assert "old offsets" not in east.mirror("failback", "--keep-longer", "--dry-run")
+    assert east.send("keyed", ["late"], key="d") == []
+    said = east.mirror("failback", "--keep-longer", "--yes", status=1)
+    assert "keyed has up to 2 old offsets" in said and "cannot keep them" in said
+
+
 def test_a_failback_deletes_a_queue_that_the_other_site_lacks_only_if_told(sites):
     east, west = sites
     west.mirror("create")

@@ -435,7 +435,8 @@ static bool starts_tell(struct turning *t, const struct cut_plan *plans)
     int32_t count = 0;
     for (int32_t i = 0; i < t->count; i++)
         if (!plans[i].anew)
-            all[count++] = (struct following){t->pairs[i].ours, plans[i].kept.ends};
+            all[count++] = (struct following){t->pairs[i].ours, plans[i].kept.ends,
+                                              plans[i].removed > 0 || plans[i].uncounted > 0};
     bool logs = starts_compare(t->task, all, count, t->accepted);
     return (!former_copied_queues(t) || starts_compare_queues(t->task, all, count, t->accepted)) &&
            logs;

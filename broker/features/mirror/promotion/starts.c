@@ -81,6 +81,15 @@ static void kept_read(struct mirror_task *task, const struct image_topic **topic
     }
 }
 
+/* A compacted log may be copied anew after a cut, so --keep-longer does not save its old
+ * records. */
+static bool can_keep_longer(const struct mirror_task *task, struct following f)
+{
+    struct partition_config c;
+    topic_partition_config(task->parts->config, task->img, f.topic, &c);
+    return !f.shortens || !c.log.compact_enabled;
+}
+
 /* What lies beyond a cut is set aside, and is counted there. */
 static bool topic_compare(struct mirror_task *task, struct following f,
                           const struct source_ends *theirs, const int64_t *kept,
@@ -110,20 +119,30 @@ static bool topic_compare(struct mirror_task *task, struct following f,
                          "Topic " SLICE_FMT " has up to %lld old offsets that the other "
                          "cluster no longer has. Following it deletes them.",
                          SLICE_ARG(f.topic->name), lost);
-        loss.keeping = "To keep them here, add --keep-longer.";
+        loss.keeping = can_keep_longer(task, f)
+                           ? "To keep them here, add --keep-longer."
+                           : "It is compacted and has to be cut, so --keep-longer cannot keep "
+                             "them. Save them with millrace consume.";
     }
     return (unknown == 0 && lost == 0) || MUTANT(MUTANT_STARTS_UNCOMPARED) ||
            loss_tell(task, accepted, loss);
 }
 
-bool starts_compare(struct mirror_task *task, const struct following *all, int32_t count,
+bool starts_compare(struct mirror_task *task, const struct following *given, int32_t given_count,
                     struct slice accepted)
 {
-    if (count == 0 || slice_equals_text(mirror_setting(task->mirror, MIRROR_KEEP_LONGER), "true"))
+    bool keeps = slice_equals_text(mirror_setting(task->mirror, MIRROR_KEEP_LONGER), "true");
+    struct following *all = TASK_ARRAY(task, struct following, given_count);
+    const struct image_topic **topics = TASK_ARRAY(task, const struct image_topic *, given_count);
+    int32_t count = 0;
+    FOR_EACH (f, given, given_count) {
+        if (keeps && can_keep_longer(task, *f))
+            continue;
+        all[count] = *f;
+        topics[count++] = f->topic;
+    }
+    if (count == 0)
         return true;
-    const struct image_topic **topics = TASK_ARRAY(task, const struct image_topic *, count);
-    for (int32_t i = 0; i < count; i++)
-        topics[i] = all[i].topic;
     const struct metadata_response *m = topics_ask(task, topics, count, false);
     if (m == NULL)
         return false;

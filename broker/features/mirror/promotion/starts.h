@@ -11,6 +11,7 @@
 struct following {
     const struct image_topic *topic;
     const struct command_mirror_end *cuts; /* where its logs will end; NULL: they are not cut */
+    bool shortens;                         /* the cuts may remove something */
 };
 
 /* Both say what these topics lose. A loss, also one that cannot be counted, is a problem unless it
