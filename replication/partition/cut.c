@@ -18,10 +18,10 @@
  *    TXN_COMPACTED, TIER_OFF, and OUT_OF_RANGE for a follower that lacks the beginning of the log.
  *    A member of the ISR or ELR must not copy again, because it could be elected in the middle. The
  *    table refuses the first three reasons in the ISR. It does not ask about the ELR, because the
- *    evidence does not reach an eligible replica that has its records. LEADER_PURGED and
- *    TXN_COMPACTED need a log that lacks a committed tombstone or marker (but see 3 and 4). The
- *    leader causes the other two only outside the ISR, and while that has min.insync.replicas
- *    members; the ELR is empty then.
+ *    evidence does not reach an eligible replica that has its records. LEADER_PURGED needs a log
+ *    that lacks committed records (but see 4). A replica that is eligible, or would become so,
+ *    never asks for TXN_COMPACTED. The leader causes the other two only outside the ISR, and while
+ *    that has min.insync.replicas members; the ELR is empty then.
  * 2. It is deleted already: it is below the leader's log start (OUT_OF_RANGE).
  * 3. The leader lacks it (DIVERGED, OUT_OF_RANGE, STORE_*). That takes an unclean election, a crash
  *    of all copies with write.caching, or disks that lost what they had synced. The follower gives

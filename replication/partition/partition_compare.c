@@ -139,12 +139,24 @@ static bool walk_on(struct walk *w)
     return true;
 }
 
+/* Whether a cut may take committed records from this replica, now or once it has left the ISR. If
+ * min.insync.replicas cannot spare it, it would stay eligible, and might be elected without
+ * them. */
+static bool can_be_spared(const struct partition *p)
+{
+    const struct partition_state *s = &p->state;
+    int others = s->isr_count - partition_node_in(s->isr, s->isr_count, p->node_id);
+    bool counts = s->eligible || others < s->isr_count;
+    return !counts ||
+           (!s->eligible && others >= MIN(p->config.min_insync_replicas, s->replicas_count));
+}
+
 /* Returns 1 to stop. */
 static int see_own(void *arg, const struct log_found *found)
 {
     struct walk *w = arg;
     const struct batch_header *ours = &found->header;
-    int64_t open = next_open(w->p, w->offset);
+    int64_t open = can_be_spared(w->p) ? next_open(w->p, w->offset) : INT64_MAX;
     w->offset = batch_next_offset(ours);
     /* Compaction has gone by a marker that is cut if this log lacks the batch, too. */
     while (open >= ours->base_offset && w->end_offset <= ours->base_offset)

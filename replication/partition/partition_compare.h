@@ -16,7 +16,8 @@
  *    and cuts there if the leader lacks that batch. A leader that has copied a compacted log may
  *    lack a transaction's records, and a failover or an unclean election may come before it has the
  *    marker. It would never end that transaction. So this step is also taken in a topic without a
- *    mirror that allows unclean elections.
+ *    mirror that allows unclean elections. A member of the ISR waits until it has left that. One
+ *    that min.insync.replicas needs, or that is eligible, keeps its records and the transaction.
  *
  * Steps 2 and 3 go together, in the order of the offsets.
  *

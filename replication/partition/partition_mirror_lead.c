@@ -88,6 +88,25 @@ static bool has_batch_before(struct log *log, const struct batch_header *next, i
             batch_last_sequence(&h) == next->base_sequence - 1);
 }
 
+/* Returns 1 at the first batch after a gap, or with fewer records than offsets. */
+static int find_thinned(void *arg, const struct log_found *found)
+{
+    const struct batch_header *h = &found->header;
+    int64_t *next_offset = arg;
+    bool thinned =
+        h->base_offset > *next_offset || (h->records_count <= h->last_offset_delta &&
+                                          !(mirror_is_filler(h) && h->base_timestamp >= 0));
+    *next_offset = batch_next_offset(h);
+    return thinned;
+}
+
+/* Older releases have noted a copy of compacted batches only if it had a gap. */
+static bool has_thinned_batch(const struct partition *p)
+{
+    int64_t from = MAX(log_cleaned_offset(p->log), log_start_offset(p->log));
+    return p->config.log.compact_enabled && log_each_header(p->log, from, find_thinned, &from) != 0;
+}
+
 /* Compaction may have removed older values in favor of records that are cut, or whose commit is
  * cut. And of a producer's batches it keeps only the last one for its sequence number. A log that
  * follows gets all that again, from start_offset on. */
@@ -100,7 +119,8 @@ static enum error_code cut_or_empty(struct partition *p, struct cut cut, int64_t
     if (whole && used_end > log_start_offset(p->log))
         whole = log_each_header(p->log, cut.offset, note_first_batch, &first) == 0;
     enum error_code err = cut_off(p, cut, event, fx);
-    whole = whole && err == ERR_NONE && producers_first_open(log_producers(p->log)) >= used_end;
+    whole = whole && err == ERR_NONE && producers_first_open(log_producers(p->log)) >= used_end &&
+            !has_thinned_batch(p);
     FOR_EACH (h, first.list.items, (ptrdiff_t)first.list.count)
         whole = whole && has_batch_before(p->log, h, used_end);
     map_deinit(&first.seen);

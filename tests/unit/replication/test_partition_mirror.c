@@ -415,6 +415,21 @@ LOG_TEST(no_transaction_stays_open_that_a_promoted_or_unclean_leader_lacks)
     }
 }
 
+/* It would be elected without the records that it copies again. */
+LOG_TEST(a_replica_that_is_or_would_become_eligible_keeps_its_records_and_goes_on)
+{
+    for (int eligible = 0; eligible < 2; eligible++) {
+        struct pair pair = pair_with_compacted_transaction();
+        pair.follower->config.min_insync_replicas = 2;
+        pair.leader->state.eligible = eligible;
+        source_sends(pair.leader, 10, -1, 0, false);
+        assert_int_equal(follower_follows(pair, 2 - eligible), ERR_NONE);
+        assert_int_equal(log_truncations(pair.follower->log), 0);
+        assert_int_equal(log_end_offset(pair.follower->log), 12);
+        pair_close(pair);
+    }
+}
+
 /* The follower has ended it as the promoted leader, and an unclean election loses that marker. */
 LOG_TEST(nor_one_that_a_cut_opens_again)
 {
