@@ -37,6 +37,7 @@
 #include "proto/base/mutant_world.h"
 #include "proto/base/rng.h"
 #include "proto/base/work_queue.h"
+#include "replication/replicas/folder_health.h"
 
 #define FETCH_SESSION_EVICTION_MS 120000
 #define FETCH_SESSION_BYTES       250000000 /* a million partitions that are named by id */
@@ -592,6 +593,7 @@ void node_stop(struct node *n)
     if (!atomic_load(&n->self.fenced) && link_controlled_shutdown(n->link, SHUTDOWN_TIMEOUT_MS))
         linger(n);
     atomic_store(&n->self.stopping, true);
+    replicas_end_pacing(n->replicas);
     server_stop(n->server);
     subsystems_stop(&n->subsystems, STOP_CANCEL);
     web_port_stop(n->web_port);

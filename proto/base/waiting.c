@@ -13,6 +13,11 @@ void waiting_set_hook(struct waiting_hook *hook)
     hook_now = hook;
 }
 
+bool waiting_has_hook(void)
+{
+    return hook_now != NULL;
+}
+
 bool waiting_holds_others_up(void)
 {
     return allowed == 0 && (thread_has_role(&NET) || thread_brief_locks() > 0);

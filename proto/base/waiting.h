@@ -17,6 +17,7 @@ enum waiting_kind { WAITING_SURELY, WAITING_MAYBE };
 
 /* For the calling thread; NULL: none. */
 void waiting_set_hook(struct waiting_hook *hook);
+bool waiting_has_hook(void);
 bool waiting_holds_others_up(void);
 
 /* These two enclose a call that waits for a disk, and may be nested. waiting_end() takes the result

@@ -9,8 +9,9 @@
 #include "proto/base/vec.h"
 #include "proto/base/waiting.h"
 
-#define SMALL_BYTES     (64 << 10) /* to free so much takes no longer than to change a name */
-#define PIECE_BYTES_MIN (32 << 10) /* a smaller read or write is no piece: a header, or an index */
+#define SMALL_BYTES       (64 << 10) /* to free so much takes no longer than to change a name */
+#define PIECE_BYTES_MIN   (32 << 10) /* a smaller read or write, as of an index, is no piece */
+#define FILES_TO_FREE_MAX 64         /* each keeps a descriptor */
 
 static _Thread_local bool in_background;
 
@@ -116,6 +117,7 @@ static void last_close_run(void *arg)
 {
     struct last_close *c = arg;
     pieces_free(c->disk, c->file, c->bytes);
+    atomic_fetch_sub(&c->disk->files_to_free, 1);
     free(c);
 }
 
@@ -125,6 +127,14 @@ static void disk_later(void *arg, void (*run)(void *job), void *job)
     work_queue_add(d->closer, run, job);
 }
 
+/* A thread with a hook has borrowed a replica, whose commits may wait for its return. */
+static bool leaves_freeing(struct disk *d)
+{
+    return !may_await_turn() ||
+           (waiting_has_hook() && atomic_load(&d->files_to_free) < FILES_TO_FREE_MAX &&
+            pieces_paces_freeing(d));
+}
+
 static void disk_close(void *arg, struct fs_file file)
 {
     struct disk *d = arg;
@@ -132,12 +142,13 @@ static void disk_close(void *arg, struct fs_file file)
         d->below->unlinked_bytes != NULL ? d->below->unlinked_bytes(d->below->arg, file) : 0;
     if (bytes <= SMALL_BYTES) {
         d->below->close(d->below->arg, file);
-    } else if (may_await_turn()) {
+    } else if (!leaves_freeing(d)) {
         pieces_free(d, file, bytes);
     } else {
         struct last_close *c = mem_alloc(sizeof(*c));
         *c = (struct last_close){d, file, bytes};
-        disk_later(d, last_close_run, c);
+        atomic_fetch_add(&d->files_to_free, 1);
+        work_queue_add(d->freer, last_close_run, c);
     }
 }
 
@@ -313,12 +324,15 @@ void disk_init(struct disk *d, const struct fs *below, const char *path)
     d->path = path;
     pieces_init(&d->pieces);
     d->closer = work_queue_new("closer", 1);
+    d->freer = work_queue_new("freer", 1);
+    atomic_init(&d->files_to_free, 0);
     meter_init(&d->meter, clock_monotonic_us());
 }
 
 void disk_deinit(struct disk *d)
 {
     work_queue_free(d->closer);
+    work_queue_free(d->freer);
     pieces_deinit(&d->pieces);
     meter_deinit(&d->meter);
 }

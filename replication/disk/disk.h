@@ -23,8 +23,10 @@ struct disk {
     const char *path;       /* constant: of the log folder */
     struct meter meter;
     struct pieces pieces;
-    struct work_queue *closer;
-    atomic_int denials; /* how many calls have failed with fs_is_denied() */
+    struct work_queue *closer; /* for fs.later(), which must not wait behind freeing */
+    struct work_queue *freer;
+    atomic_int files_to_free; /* in that queue */
+    atomic_int denials;       /* how many calls have failed with fs_is_denied() */
     atomic_bool broken; /* a sync has failed, or the device has: the page cache may be wrong */
 };
 

@@ -148,6 +148,11 @@ static enum disk_budget_freeing freeing_of(struct disk *d, int64_t bytes)
     return how;
 }
 
+bool pieces_paces_freeing(struct disk *d)
+{
+    return freeing_of(d, 0) != DISK_BUDGET_FREE_ALL;
+}
+
 /* A file system tells the disk of freed blocks only when it commits its own journal. Without a sync
  * now and then, the pieces would pile up there, and reach the disk together. */
 static void await_freed(struct disk *d, int64_t bytes)
@@ -214,7 +219,7 @@ void pieces_free(struct disk *d, struct fs_file file, int64_t bytes)
     int64_t unit = cut_unit(),
             piece = (disk_budget_free_bytes(commits_of(d)) + unit - 1) / unit * unit;
     int64_t size = MIN(d->below->size(d->below->arg, file), bytes);
-    bool goes_on = freeing_of(d, 0) != DISK_BUDGET_FREE_ALL;
+    bool goes_on = pieces_paces_freeing(d);
     if (goes_on && size > piece)
         goes_on = d->below->take_unlinked != NULL &&
                   d->below->take_unlinked(d->below->arg, &file, path) == 0 &&

@@ -46,5 +46,7 @@ int64_t pieces_read(struct disk *d, struct fs_file file, uint8_t *out, int64_t s
 void pieces_write_out(struct disk *d, struct fs_file file, int64_t position, int64_t size);
 /* A background thread has written this range. It is written out once it has grown to a piece. */
 void pieces_wrote(struct disk *d, struct fs_file file, int64_t position, int64_t size);
+/* Whether freeing goes in pieces now. Otherwise it takes no turns. */
+bool pieces_paces_freeing(struct disk *d);
 /* Closes a file that has no name any more, and takes `bytes` of the disk. */
 void pieces_free(struct disk *d, struct fs_file file, int64_t bytes);

@@ -55,6 +55,12 @@ void replicas_folder_avoid(struct replicas *rs, int index, bool avoided)
     rs->dirs[index].avoided = avoided;
 }
 
+void replicas_end_pacing(struct replicas *rs)
+{
+    FOR_EACH (dir, rs->dirs, rs->dirs_count)
+        atomic_store(&dir->disk.pieces.on, false);
+}
+
 void replicas_folder_each(struct replicas *rs, int index,
                           void (*each)(void *arg, struct uuid topic_id, int32_t partition),
                           void *arg)

@@ -14,6 +14,8 @@ void replicas_folder_probe(struct replicas *rs, int index);
 void replicas_folder_avoid(struct replicas *rs, int index, bool avoided);
 /* While this is set, no replica is copied to another log folder. */
 void replicas_pause_moves(struct replicas *rs, bool paused);
+/* For a stop, when no client waits any more: background work no longer takes turns. */
+void replicas_end_pacing(struct replicas *rs);
 /* Names the folder's replicas, also those that are offline. No lock is held during each(). */
 void replicas_folder_each(struct replicas *rs, int index,
                           void (*each)(void *arg, struct uuid topic_id, int32_t partition),

@@ -14,6 +14,7 @@
 #include "proto/records.h"
 #include "replication/log/log_journal.h"
 #include "replication/replicas/disk_moves.h"
+#include "replication/replicas/folder_health.h"
 #include "replication/replicas/recovering.h"
 #include "replication/replicas/remover.h"
 #include "replication/replicas/replicas_internal.h"
@@ -671,8 +672,7 @@ static void close_unloaded(struct replicas *rs)
 static void close_loaded(struct replicas *rs)
 {
     atomic_store(&rs->stopping, true);
-    FOR_EACH (dir, rs->dirs, rs->dirs_count)
-        atomic_store(&dir->disk.pieces.on, false);
+    replicas_end_pacing(rs);
     rest_end(&rs->rest);
     pthread_join(rs->background, NULL);
     mover_stop(rs->mover);

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "log/log_fixture.h"
+#include "proto/base/waiting.h"
 #include "replication/disk/disk.h"
 
 #define MS    1000
@@ -175,6 +176,27 @@ LOG_TEST(a_file_is_freed_in_pieces_when_its_last_reader_lets_go)
     disk.fs.close(&disk, reader);
     assert_int_equal(seen.cuts, sysconf(_SC_PAGESIZE) == FS_PAGE ? 2 : 0);
     disk_deinit(&disk);
+}
+
+static void keep_lock(struct waiting_hook *hook)
+{
+    (void)hook;
+}
+
+/* The disk's turn is taken, so whoever frees the file has to wait. */
+LOG_TEST(a_thread_with_a_loan_leaves_the_freeing_to_another)
+{
+    struct waiting_hook hook = {keep_lock, keep_lock, true};
+    struct pieces_turn turn;
+    large_file_make();
+    pieces_turn_begin(&disk, &turn);
+    waiting_set_hook(&hook);
+    assert_int_equal(disk.fs.remove(&disk, path), 0);
+    waiting_set_hook(NULL);
+    assert_int_equal(atomic_load(&disk.files_to_free), 1);
+    pieces_turn_end(&disk, &turn, 0);
+    disk_deinit(&disk);
+    assert_int_equal(seen.cuts, sysconf(_SC_PAGESIZE) == FS_PAGE ? 2 : 0);
 }
 
 LOG_TEST(a_copy_of_a_descriptor_keeps_the_file_whole)
