@@ -120,6 +120,14 @@ static void flush_in_turn(struct replica_entry *e) HOLDS(e->base.lock)
     bytes = 0;
 }
 
+static void queue(struct replica_entry *e);
+
+static void cached_look(struct replica_entry *e)
+{
+    if (!e->write_back.queued && may_write(e) && unwritten_of(e).bytes >= CACHED_BYTES)
+        queue(e);
+}
+
 static void write_back_run(void *entry)
 {
     struct replica_entry *e = entry;
@@ -134,7 +142,7 @@ static void write_back_run(void *entry)
     }
     flush_in_turn(e);
     if (e->write_caching)
-        write_back_appended(e);
+        cached_look(e);
     mutex_unlock(&e->base.lock);
     replica_unref(&e->base);
 }
@@ -173,10 +181,14 @@ bool write_back_defers(struct replica_entry *e)
     return true;
 }
 
+/* Most appends are too small to be worth a look. */
 void write_back_appended(struct replica_entry *e)
 {
-    if (!e->write_back.queued && may_write(e) && unwritten_of(e).bytes >= CACHED_BYTES)
-        queue(e);
+    const struct segment *active = log_active_segment(partition_log(e->base.partition));
+    int32_t step = (int32_t)(active->size / SMALL_BYTES);
+    if (step != e->write_back.step)
+        cached_look(e);
+    e->write_back.step = step;
 }
 
 bool write_back_tick(struct replica_entry *e, int64_t now_ms)

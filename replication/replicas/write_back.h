@@ -19,6 +19,7 @@ struct write_back {
     bool queued;
     bool owes_flush;    /* it was deferred */
     int64_t written_ms; /* when the last write-out began */
+    int32_t step;       /* of the active segment's size, at the last look after an append */
     struct disk_budget_catch_up catch_up;
 };
 
