@@ -3,6 +3,9 @@
 
 const struct api_info *api_find(int16_t key)
 {
+    /* The first keys have no gaps, and Produce and Fetch are among them. */
+    if ((size_t)key < api_table_count && api_table[key].key == key)
+        return &api_table[key];
     size_t low = 0, high = api_table_count;
     while (low < high) {
         size_t middle = (low + high) / 2;
