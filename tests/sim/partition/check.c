@@ -107,6 +107,9 @@ static void check_producers(struct node *node, int64_t end)
     for (int64_t at = end - 1; at >= node->w->deleted_offset; at--) {
         const struct entry *e = &c->history.items[at];
         int64_t id = e->header.producer_id;
+        /* The second producer of an id makes its leader forget the first one. */
+        if (id >= c->old_id && id < c->old_id + PRODUCERS && c->w->is_reused[id - c->old_id])
+            continue;
         if (e->kind == RECORD && !e->may_lack && !batch_is_transactional(&e->header) && id >= 0 &&
             c->cut_epoch < 0 && log_producer_last_offset(node->p->log, id) < at)
             fail(node->w, "%s is in the ISR, and would take offset %lld again", node->name,

@@ -210,6 +210,7 @@ void mirror_write(struct node *node)
             node,
             &(struct log_producer){id, .last_sequence = -1, .epoch = draw(w, 2) == 0 ? 0 : epoch},
             false);
+    w->is_reused[number] |= !retries;
     COUNT(w, same_ids, !retries);
 }
 

@@ -189,6 +189,7 @@ struct world {
     int64_t promised_end;             /* of the source at a planned promotion; 0 after any loss */
     bool orphans_may_stay;            /* a replica may have led before it had cut them */
     bool mirror_stopped;              /* for good, so the operator deletes its topic */
+    bool is_reused[PRODUCERS]; /* a second producer has written with this one of the old ids */
     /* Records that compaction was allowed to remove, by what an unclean election has lost. */
     VEC(struct lost_cause) lost_causes;
     int64_t *counters;
