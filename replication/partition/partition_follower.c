@@ -104,6 +104,10 @@ static enum error_code truncate_diverging(struct partition *p, const struct fetc
 {
     int32_t epoch;
     int64_t end_offset;
+    /* After an unclean election, the leader has new records at offsets that are deleted here. */
+    int64_t new_offset = MAX(answer->diverging_end_offset, answer->log_start_offset);
+    if (new_offset >= 0 && new_offset < log_start_offset(p->log))
+        return start_over(p, CUT_DIVERGED, new_offset, fx);
     log_epoch_end(p->log, answer->diverging_epoch, &epoch, &end_offset);
     int64_t offset = epoch == answer->diverging_epoch
                          ? MIN(end_offset, answer->diverging_end_offset)
@@ -136,6 +140,11 @@ static enum error_code recover_out_of_range(struct partition *p, const struct fe
      * same, because the leader knows none of its epochs. */
     if (answer->log_start_offset > end || answer->high_watermark >= end ||
         answer->high_watermark < log_start_offset(p->log))
+        return start_over(p, CUT_OUT_OF_RANGE, answer->log_start_offset, fx);
+    /* Only deleted records would be left, which no epoch can confirm. Outside the ISR they may be
+     * of another history, with producers and open transactions that the leader never had. */
+    if (answer->high_watermark == answer->log_start_offset &&
+        !partition_node_in(p->state.isr, p->state.isr_count, p->node_id))
         return start_over(p, CUT_OUT_OF_RANGE, answer->log_start_offset, fx);
     return truncate_to(p, CUT_OUT_OF_RANGE, answer->high_watermark, now_ms, fx);
 }

@@ -553,6 +553,37 @@ LOG_TEST(a_stale_follower_empties_its_log_before_it_tells_a_position)
     assert_int_equal(pair_converges(pair, 1), 0);
 }
 
+/* It has the offsets 0 to 9 with open transactions, and has missed an unclean election. */
+static struct pair follower_gets(int64_t start_offset, struct fetched answer)
+{
+    struct pair pair = pair_open(0, 10, 10);
+    struct partition_effects fx = {0};
+    lead(pair.leader, 1, (struct partition_mirroring){0});
+    answer.leader_epoch = partition_leader_epoch(pair.leader);
+    assert_int_equal(log_raise_start(pair.follower->log, start_offset), ERR_NONE);
+    assert_int_equal(partition_apply(pair.follower, &pair.leader->state, 1, &fx), ERR_NONE);
+    assert_int_equal(partition_fetched(pair.follower, &answer, 1, &fx), ERR_NONE);
+    return pair;
+}
+
+LOG_TEST(a_follower_copies_new_records_at_offsets_that_it_had_deleted)
+{
+    struct pair pair = follower_gets(8, (struct fetched){.diverging_end_offset = 4});
+    assert_int_equal(log_end_offset(pair.follower->log), 4);
+    pair_close(pair);
+}
+
+LOG_TEST(a_follower_keeps_no_transaction_of_a_history_that_the_leader_cannot_confirm)
+{
+    struct pair pair = follower_gets(0, (struct fetched){.error_code = ERR_OFFSET_OUT_OF_RANGE,
+                                                         .high_watermark = 6,
+                                                         .log_start_offset = 6,
+                                                         .diverging_epoch = -1});
+    assert_int_equal(log_end_offset(pair.follower->log), 6);
+    assert_int_equal(producers_first_open(log_producers(pair.follower->log)), INT64_MAX);
+    pair_close(pair);
+}
+
 /* It may lead next, and a replica that returns then has to begin anew. */
 LOG_TEST(a_new_follower_learns_the_purges_of_an_emptied_leader_before_it_tells_a_position)
 {
