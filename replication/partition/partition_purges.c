@@ -91,6 +91,7 @@ enum error_code purges_follow(struct partition *p, const struct fetched *answer,
      * that an unclean election has replaced. A member of the ISR lacks none of those that count.
      * The watermark proves that it is still one, because its metadata may be old. */
     bool current = end >= answer->high_watermark &&
+                   (end >= purges.end_offset || is_or_was_mirrored(p)) &&
                    partition_node_in(p->state.isr, p->state.isr_count, p->node_id);
     if (!current && (log_start_offset(p->log) < end || end > answer->log_start_offset)) {
         struct cut cut = {CUT_LEADER_PURGED, .empties = true,
