@@ -102,11 +102,21 @@ void compaction_note_loss(struct cluster *c, int64_t end)
     }
 }
 
+static bool has_lost_cause(const struct cluster *c, int64_t offset, bool replaced)
+{
+    int32_t epoch = c->history.items[offset].header.leader_epoch;
+    FOR_EACH (lost, c->w->lost_causes.items, c->w->lost_causes.count)
+        if (lost->offset == offset && lost->epoch == epoch && (lost->replaced || !replaced))
+            return true;
+    return false;
+}
+
 bool compaction_may_replace(const struct cluster *c, int64_t offset)
 {
     struct entry *e = &c->history.items[offset];
-    e->replaced =
-        e->replaced || (e->kind == RECORD && successor(c, offset, history_end(c), EITHER) != NULL);
+    e->replaced = e->replaced ||
+                  (e->kind == RECORD && (successor(c, offset, history_end(c), EITHER) != NULL ||
+                                         has_lost_cause(c, offset, true)));
     return e->replaced;
 }
 
@@ -119,12 +129,7 @@ bool compaction_may_remove(struct cluster *c, int64_t offset)
     e->may_lack = entry_is_marker(e) ? ripe
                                      : compaction_may_replace(c, offset) ||
                                            (e->value < 0 && ripe) || fate_of(c, offset) >= ABORTED;
-    FOR_EACH (lost, c->w->lost_causes.items, e->may_lack ? 0 : c->w->lost_causes.count) {
-        if (lost->offset == offset && lost->epoch == e->header.leader_epoch) {
-            e->may_lack = true;
-            e->replaced |= lost->replaced;
-        }
-    }
+    e->may_lack = e->may_lack || has_lost_cause(c, offset, false);
     /* Replicas of a mirror may have copied it before and after the source compacted it. */
     if (!e->may_lack && c == c->w->passive && offset < history_end(c->w->active) &&
         topic_is_mirrored(topic_of(c)) && compaction_may_remove(c->w->active, offset)) {
