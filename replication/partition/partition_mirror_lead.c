@@ -249,7 +249,11 @@ static int64_t own_offset(const struct partition *p)
     const struct partition_mirroring *m = &p->state.mirror;
     int32_t epoch;
     int64_t end;
-    if (log_latest_epoch(p->log, NULL) < m->own_epoch)
+    int32_t latest = log_latest_epoch(p->log, NULL);
+    /* A log that has started over does not tell whose records came before it. */
+    if (latest < 0 && m->end_offset >= 0 && log_start_offset(p->log) == log_end_offset(p->log))
+        return MIN(m->end_offset, log_end_offset(p->log));
+    if (latest < m->own_epoch)
         return log_end_offset(p->log);
     log_epoch_end(p->log, m->own_epoch - 1, &epoch, &end);
     return end >= 0 ? end : MIN(m->end_offset, log_first_epoch_start(p->log));

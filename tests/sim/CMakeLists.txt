@@ -156,6 +156,9 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_partition 5014877              a cut takes a batch across the start of an empty store
 #   sim_partition 5018138              an unclean leader has filled a lost range by itself
 #   sim_partition 5035102              only a mirror's store has the place where its history differs
+#   sim_partition 6001251              an unclean leader writes where a follower has deleted
+#   sim_partition 6019725              deleted records of a lost history have an open transaction
+#   sim_partition 1798631872478        a promoted leader that has started over notes the mirror end
 #   sim_flush 1798547838054            a full disk tears the journal's header
 #   sim_flush 1798547838539            a truncation syncs a file whose flush has just failed
 #   sim_quorum 100086                  a node is sent entries that it has only in its snapshot
@@ -171,7 +174,8 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_partition-1798616486714 sim_partition-1798616487197 sim_partition-1798615762101
              sim_partition-1798616484254 sim_partition-1798617476394
              sim_partition-1798617474918 sim_partition-5003478 sim_partition-5014877
-             sim_partition-5018138 sim_partition-5035102)
+             sim_partition-5018138 sim_partition-5035102 sim_partition-6001251
+             sim_partition-6019725 sim_partition-1798631872478)
   string(REPLACE "-" ";" both ${pair})
   list(GET both 0 program)
   list(GET both 1 seed)

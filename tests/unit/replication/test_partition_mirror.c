@@ -932,6 +932,18 @@ LOG_TEST(the_first_batch_of_another_producer_is_no_duplicate_because_its_times_o
     }
 }
 
+/* Otherwise a failback would keep the other site's own records up to offset 20. */
+LOG_TEST(a_promoted_leader_whose_log_has_started_over_keeps_the_mirror_end)
+{
+    struct partition *p = leader_open(1);
+    struct mirror_position end;
+    assert_int_equal(partition_mirror_begin(p, 20, &(struct partition_effects){0}), ERR_NONE);
+    lead(p, 1, (struct partition_mirroring){.own_epoch = 2, .end_offset = 6});
+    assert_true(partition_mirror_end(p, &end));
+    assert_int_equal(end.offset, 6);
+    partition_free(p);
+}
+
 LOG_TEST(own_records_in_a_lost_range_stay)
 {
     struct partition *p = leader_with_transactions();
