@@ -95,9 +95,20 @@ void compaction_note_loss(struct cluster *c, int64_t end)
         const struct entry *e = &c->history.items[at];
         const struct entry *next =
             e->kind == RECORD ? next_of_key(c, at, history_end(c), EITHER) : NULL;
-        bool by_lost = next != NULL && next >= &c->history.items[end];
+        bool by_lost = (next != NULL && next >= &c->history.items[end]) ||
+                       (e->kind == RECORD && fate_of(c, at) >= ABORTED);
         struct lost_cause cause = {at, e->header.leader_epoch, e->replaced || by_lost};
         if (e->kind != UNKNOWN && (e->may_lack || by_lost))
+            vec_push(&c->w->lost_causes, cause);
+    }
+}
+
+void compaction_note_failover(struct cluster *c)
+{
+    for (int64_t at = 0; at < history_end(c); at++) {
+        const struct entry *e = &c->history.items[at];
+        struct lost_cause cause = {at, e->header.leader_epoch, e->replaced};
+        if (e->kind != UNKNOWN && e->never_copied)
             vec_push(&c->w->lost_causes, cause);
     }
 }

@@ -128,7 +128,7 @@ static struct entry missing_entry(struct node *node, int64_t offset,
         /* After a failover before its marker, a later commit of its producer is not for it. */
         e.marker_lost |= e.kind == RECORD && fate_of(source, offset) == ABORTED;
     }
-    e.may_lack = true;
+    e.may_lack = e.never_copied = true;
     return e;
 }
 

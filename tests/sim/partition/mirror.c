@@ -280,6 +280,8 @@ static void failback(struct world *w)
         recreate(w);
         return;
     }
+    if (w->promised_end == 0)
+        compaction_note_failover(w->active);
     mirror_create(c, w->active);
     state_change(
         c, MIRROR_FOLLOWING,

@@ -68,6 +68,7 @@ struct entry {
     bool may_lack;      /* compaction may have removed it */
     bool replaced;      /* by a record that this cluster may never get */
     bool marker_lost;   /* by a cut; a store or a compacted log may know the outcome all the same */
+    bool never_copied;  /* a mirror's leader has got a gap here */
     bool was_missed;    /* in the store, for the counters */
 };
 
@@ -190,7 +191,7 @@ struct world {
     bool orphans_may_stay;            /* a replica may have led before it had cut them */
     bool mirror_stopped;              /* for good, so the operator deletes its topic */
     bool is_reused[PRODUCERS]; /* a second producer has written with this one of the old ids */
-    /* Records that compaction was allowed to remove, by what an unclean election has lost. */
+    /* Records that compaction was allowed to remove, by what an election or failover has lost. */
     VEC(struct lost_cause) lost_causes;
     int64_t *counters;
     char *failure;
@@ -272,6 +273,8 @@ void compaction_stop(struct node *node);
 bool compaction_may_remove(struct cluster *c, int64_t offset);
 /* An unclean election is about to end the history at `end`. */
 void compaction_note_loss(struct cluster *c, int64_t end);
+/* After a failover, the records that had replaced what this copy never got may never come. */
+void compaction_note_failover(struct cluster *c);
 /* Whether a later record with its key lets the record go. */
 bool compaction_may_replace(const struct cluster *c, int64_t offset);
 /* present[offset] tells which records from `from` to `end` a copy has. Returns the end of the last
