@@ -191,6 +191,13 @@ function(known_to_fail program seed reason)
   set_tests_properties(${program}_known_to_fail_${seed} PROPERTIES LABELS sim TIMEOUT 120
                        PASS_REGULAR_EXPRESSION "seed ${seed} failed: t=[0-9]+ ms: ${reason}\n")
 endfunction()
+# A mirror's log begins within a batch below the start of its empty store. Its own start stays there
+# until the metadata changes, and the history cannot be read from it.
+known_to_fail(sim_partition 1798632113730 "A's store has records that are not committed")
+# A compacted mirror has the records of an aborted transaction, and shows them as committed.
+known_to_fail(sim_partition 1798632124070 "offset 222 is aborted, but does not seem so at A2")
+# A tier is switched off and on. A follower's log then begins after the store's end.
+known_to_fail(sim_partition 1798632123852 "B0 lacks offset 231")
 
 # The simulation must find each mutant; the arguments are mutant-seed pairs. The seed is tried
 # first. After a code change it may miss, so others are tried then (tests/sim/mutants prints them).
@@ -221,7 +228,7 @@ finds_mutants(sim_files 41-53 43-53 50-61 56-151 97-133)
 finds_mutants(sim_txn 12-2 19-532 39-1 44-1 60-6 61-8 70-74)
 finds_mutants(sim_partition 80-4 81-174 82-1378 83-234 84-44 100-4 101-2 102-5 103-2 104-6 105-5
               106-198 107-8 108-38 109-2 110-24 140-1 141-1 142-1 143-1 144-122 145-12 146-12 147-12
-              148-1 149-65 170-7 171-23125)
+              148-1 149-65 170-7 171-45038)
 # Few plans can find these, so the search leaves out the other seeds.
 set_tests_properties(sim_finds_mutant_81 sim_finds_mutant_82 sim_finds_mutant_83
                      PROPERTIES ENVIRONMENT "SIM_PLAN=*heeds_isr=0*00")

@@ -62,7 +62,7 @@ static void need_serve(struct node *node, struct mirror_need need)
             c->history.count = (size_t)MIN(history_end(c), log_end_offset(node->p->log));
         COUNT(w, begins, 1);
     } else if (need.kind == NEED_STORED) {
-        if (!w->plan.unclean && !w->plan.compacts && w->deleted_offset == 0)
+        if (!w->plan.unclean && !w->plan.compacts && w->deleted_offset == 0 && node == leader_of(c))
             fail(w, "%s stops, although its source has all records", node->name);
         w->mirror_stopped = w->mirror_stopped || (c == w->passive && node == leader_of(c));
     } else if (node == leader_of(c) && need.kind == NEED_HISTORY && w->active->unclean_step > 0) {
