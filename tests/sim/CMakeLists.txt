@@ -198,6 +198,9 @@ known_to_fail(sim_partition 1798632113730 "A's store has records that are not co
 known_to_fail(sim_partition 1798632124070 "offset 222 is aborted, but does not seem so at A2")
 # A tier is switched off and on. A follower's log then begins after the store's end.
 known_to_fail(sim_partition 1798632123852 "B0 lacks offset 231")
+# A former leader of a mirror has copied records after their compaction, and the next one before it.
+# After a failover, the former one lacks a value that only records beyond the mirror end replace.
+known_to_fail(sim_partition 1798632143877 "B2 lacks offset 74")
 
 # The simulation must find each mutant; the arguments are mutant-seed pairs. The seed is tried
 # first. After a code change it may miss, so others are tried then (tests/sim/mutants prints them).
