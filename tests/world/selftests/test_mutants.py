@@ -17,7 +17,7 @@ from plan import draw
 ROOT = pathlib.Path(__file__).parents[3]
 NUMBERS = dict(re.findall(r"MUTANT_(\w+) = (\d+)", "".join(
     (ROOT / "proto" / "base" / name).read_text() for name in ("mutant.h", "mutant_world.h"))))
-SEEDS_MAX = 25
+SEEDS_MAX = 100  # a stop without a handover loses a record only within a window of some ms
 
 
 def lone(*kinds, clients=(), hardware=None):
