@@ -1,5 +1,6 @@
 /* DescribeCluster: the brokers and the controller. */
 #include "broker/core/requests/access.h"
+#include "broker/handlers/cluster/controller_told.h"
 #include "broker/node.h"
 
 #define ENDPOINTS_OF_BROKERS     1
@@ -12,7 +13,7 @@ HANDLER(describe_cluster)
     out->cluster_authorized_operations = in->include_cluster_authorized_operations
                                              ? access_operations_of_cluster(req)
                                              : OPERATIONS_NOT_ASKED;
-    out->controller_id = -1;
+    out->controller_id = NO_CONTROLLER;
     if (in->endpoint_type != ENDPOINTS_OF_BROKERS) {
         out->error_code = in->endpoint_type == ENDPOINTS_OF_CONTROLLERS
                               ? ERR_MISMATCHED_ENDPOINT_TYPE
@@ -22,13 +23,8 @@ HANDLER(describe_cluster)
         return;
     }
     const struct image *img = req->image;
-    struct quorum_status status;
-    quorum_status(req->node->quorum, &status);
     out->cluster_id = img ? img->cluster_id : SLICE("");
-    /* The controller may be no broker. Every broker takes its requests. */
-    out->controller_id = img != NULL && !image_broker_here(img, status.leader_id)
-                             ? req->node->self.id
-                             : status.leader_id;
+    out->controller_id = controller_told(req);
     out->brokers = describe_cluster_broker_array(&req->arena, img ? img->brokers_count : 0);
     for (int i = 0; img != NULL && i < img->brokers_count; i++) {
         const struct image_broker *b = img->brokers[i];

@@ -7,6 +7,7 @@
 #include "broker/features/mirror/task/choice.h"
 #include "broker/features/offsets_topic/topic.h"
 #include "broker/features/registry/sites.h"
+#include "broker/handlers/cluster/controller_told.h"
 #include "broker/handlers/topics/topic_create.h"
 #include "broker/node.h"
 #include "broker/observe/audit/audit.h"
@@ -17,7 +18,6 @@
 
 #define VERSION_ID_FIELD 10
 #define VERSION_BY_ID    12
-#define NO_CONTROLLER    -1
 #define HOLD_MS_MAX      400  /* how long an answer waits for the new leaders of a dead broker */
 #define COMING_MS_MAX    2000 /* and how long for the logs of a new topic */
 #define HOLD_LOOK_MS     5
@@ -231,15 +231,6 @@ static bool names_suspect(const struct request *req, const struct metadata_reque
     return false;
 }
 
-/* Returns the controller's id for the client. If the controller is not a live broker, it is this
- * node, because any broker forwards requests to the controller. */
-static int32_t controller_told(const struct request *req, int32_t leader)
-{
-    if (image_broker_here(req->image, leader))
-        return leader;
-    return image_broker_here(req->image, req->node->self.id) ? req->node->self.id : NO_CONTROLLER;
-}
-
 static void finish(struct request *req)
 {
     thread_assert(&NET);
@@ -252,18 +243,15 @@ static void finish(struct request *req)
         return;
     }
     struct metadata_response *out = req->out;
-    out->controller_id = NO_CONTROLLER;
+    out->controller_id = controller_told(req);
     out->cluster_authorized_operations = in->include_cluster_authorized_operations
                                              ? access_operations_of_cluster(req)
                                              : OPERATIONS_NOT_ASKED;
     if (req->image != NULL) {
-        struct quorum_status status;
-        quorum_status(req->node->quorum, &status);
         out->cluster_id = req->image->cluster_id;
         out->generation = in->wants_generation ? image_tier_generation(req->image) : -1;
         if (in->wants_generation)
             out->schemas_stamp = registry_stamp(req->node->subsystems.registry, req->image);
-        out->controller_id = controller_told(req, status.leader_id);
         brokers_fill(req, out);
     }
     if (req->image != NULL && wants_all(req, in)) {

@@ -177,6 +177,9 @@ def test_controller_that_recovers_does_its_work_for_the_others(make_cluster):
         start_loading(cluster, 2)
         cluster.start(3)
         assert cluster.active(3) == {3}
+        until(lambda: set(cluster.metadata(2, []).brokers) == {3}, what="the news at node 2")
+        with cluster.connect(2) as conn:
+            assert api.metadata(conn, []).controller == api.describe_cluster(conn).controller == 3
         assert deliver(cluster.address(3), "elsewhere", b"after")()
         assert consume(cluster.address(3), "elsewhere", 2) == [b"before", b"after"]
     until(lambda: cluster.active(3) == {1, 2, 3}, what="the others")
