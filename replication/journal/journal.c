@@ -154,7 +154,7 @@ int journal_open(const struct journal_place *place, int64_t bytes_max,
     j->header = (struct journal_header){.id = new_id(), .first_number = 1};
     j->filled_size = place->unit;
     j->drains = j->unsynced_number = 1;
-    j->last_mark = j->header.id;
+    j->last_mark = j->header.id - j->header.id % LOG_MARKS_APART;
     ring_init(&j->ring, place->unit, bytes_max);
     file_path(place, path);
     (void)fs->remove(fs->arg, path); /* a sync of the earlier try's file may have failed */

@@ -37,7 +37,7 @@ struct run {
 struct folder {
     int64_t mark, number; /* of the last block with one of them */
     struct layout layout;
-    bool is_elsewhere, counts;
+    bool counts;
 };
 
 struct replay {
@@ -51,6 +51,7 @@ struct replay {
     VEC(struct journal_numbers) numbers; /* of the blocks */
     struct map runs;                     /* mark and base offset -> struct run */
     struct map folders;                  /* name -> struct folder */
+    struct map marks;                    /* mark / LOG_MARKS_APART -> the last one in any folder */
     struct drain drain;                  /* has the references */
     int64_t entries, bytes;
 };
@@ -265,34 +266,38 @@ static int note_mark(void *arg, const char *name)
 {
     struct replay *r = arg;
     int64_t mark;
-    if (!log_parse_name(name, LOG_MARK_SUFFIX, &mark) &&
-        !log_parse_name(name, LOG_LEFT_SUFFIX, &mark))
+    if (!log_parse_mark(name, &mark))
         return 0;
-    MAP_FOR_EACH (each, &r->folders) {
-        struct folder *f = each->value;
-        f->is_elsewhere |= mark >= f->mark && mark - f->mark < LOG_MARKS_APART;
-    }
+    int64_t owner = mark / LOG_MARKS_APART, *last = map_find(&r->marks, MAP_KEY(owner));
+    if (last == NULL)
+        (void)map_put(&r->marks, MAP_KEY(owner), last = mem_zalloc(sizeof(*last)));
+    *last = MAX(*last, mark);
     return 0;
 }
 
-/* A log on the shelf has taken its mark along. A new folder of its name must not be taken for
- * it. */
-static int note_put_away(void *arg, const char *name)
+static int note_marks(void *arg, const char *name)
 {
     struct replay *r = arg;
     char dir[FS_PATH_MAX];
-    if (is_partition(name) || strchr(name, '.') == NULL)
-        return 0;
     snprintf(dir, sizeof(dir), "%s/%s", r->place->dir, name);
     int err = r->place->fs->list(r->place->fs->arg, dir, note_mark, r);
-    return fs_is_short(err) ? err : 0; /* most of these are no folders */
+    return fs_is_short(err) ? err : 0; /* some of these are no folders */
 }
 
-static int put_away_find(struct replay *r)
+/* A log that is on the shelf, or came back as another topic, has taken its mark along. A new folder
+ * of its old name must not be taken for it. */
+static int marks_find(struct replay *r)
 {
     const struct fs *fs = r->place->fs;
-    int err = r->folders.count > 0 ? fs->list(fs->arg, r->place->dir, note_put_away, r) : 0;
+    int err = r->folders.count > 0 ? fs->list(fs->arg, r->place->dir, note_marks, r) : 0;
     return err == -ENOENT ? -EIO : err;
+}
+
+static bool is_found(const struct replay *r, int64_t mark)
+{
+    int64_t owner = mark / LOG_MARKS_APART;
+    const int64_t *last = map_find(&r->marks, MAP_KEY(owner));
+    return last != NULL && *last >= mark;
 }
 
 typedef int folder_step(struct replay *r, struct folder *f, const struct restoring *restoring);
@@ -307,7 +312,7 @@ static int folders_each(struct replay *r, folder_step *step)
         if (f->layout.metadata == NULL || MUTANT(MUTANT_LAYOUTS_IGNORED))
             continue;
         snprintf(dir, sizeof(dir), "%s/" SLICE_FMT, r->place->dir, SLICE_ARG(each->key));
-        struct restoring restoring = {r->place->fs, dir, f->mark, &f->layout, f->is_elsewhere};
+        struct restoring restoring = {r->place->fs, dir, f->mark, &f->layout, is_found(r, f->mark)};
         int result = step(r, f, &restoring);
         if (result < 0 && r->each == NULL)
             LOG_ERROR("cannot write an entry of the journal", "dir=%s reason=\"%s\"", dir,
@@ -350,6 +355,9 @@ static void replay_deinit(struct replay *r)
         free(each->value);
     }
     map_deinit(&r->folders);
+    MAP_FOR_EACH (each, &r->marks)
+        free(each->value);
+    map_deinit(&r->marks);
     drain_drop(&r->drain);
 }
 
@@ -359,7 +367,7 @@ static int write_all(struct replay *r, int64_t noted_id, size_t *segments)
 {
     int err = file_use(r, noted_id);
     if (err == 0)
-        err = put_away_find(r);
+        err = marks_find(r);
     int state = err == 0 ? folders_each(r, make_files) : err;
     if (state == RESTORING_LACKS_FILES) {
         drain_drop(&r->drain);
@@ -431,7 +439,7 @@ static int compare(const struct fs *fs, const char *dir, journal_visit *each, vo
     struct replay r = {.place = &place, .each = each, .arg = arg};
     int found = file_use(&r, 0);
     if (found == 0)
-        found = put_away_find(&r);
+        found = marks_find(&r);
     *state = found == 0 ? folders_each(&r, look) : 0;
     replay_deinit(&r);
     return found == -ENOENT ? 0 : found != 0 ? found : MIN(*state, 0);

@@ -19,6 +19,14 @@ void log_mark_path(const char *dir, int64_t mark, char path[FS_PATH_MAX])
     snprintf(path, FS_PATH_MAX, "%s/%020" PRId64 LOG_MARK_SUFFIX, dir, mark);
 }
 
+bool log_parse_mark(const char *name, int64_t *mark)
+{
+    if (!log_parse_name(name, LOG_LEFT_SUFFIX, mark))
+        return log_parse_name(name, LOG_MARK_SUFFIX, mark);
+    --*mark;
+    return true;
+}
+
 static void left_path(const struct log *log, int64_t mark, char path[FS_PATH_MAX])
 {
     snprintf(path, FS_PATH_MAX, "%s/%020" PRId64 LOG_LEFT_SUFFIX, log->dir, mark);

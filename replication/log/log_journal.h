@@ -20,7 +20,9 @@ struct segment;
 
 #define LOG_MARK_SUFFIX ".journaled"
 #define LOG_LEFT_SUFFIX ".unjournaled"
-#define LOG_MARKS_APART (INT64_C(1) << 32) /* those of two logs; the successors lie between */
+/* A log's first mark is a multiple of this. So the quotient tells whose a mark is, however often
+ * each log has left. */
+#define LOG_MARKS_APART (INT64_C(1) << 32)
 
 /* What a flush gives the journal if more has changed than the end of the active segment. */
 struct log_changes {
@@ -33,6 +35,8 @@ struct log_changes {
 };
 
 void log_mark_path(const char *dir, int64_t mark, char path[FS_PATH_MAX]);
+/* Whether `name` is that of a mark or a successor. *mark is the last one that the log has had. */
+bool log_parse_mark(const char *name, int64_t *mark);
 
 /* Returns the bytes that are not flushed. */
 int64_t log_unflushed_bytes(const struct log *log);

@@ -31,10 +31,10 @@ static int note_name(void *arg, const char *name)
 {
     struct look *k = arg;
     int64_t number;
-    bool is_mark = log_parse_name(name, LOG_MARK_SUFFIX, &number);
-    k->has_mark |= is_mark && number == k->r->mark;
-    if (is_mark || log_parse_name(name, LOG_LEFT_SUFFIX, &number))
-        k->has_successor |= number > k->r->mark && number - k->r->mark < LOG_MARKS_APART;
+    if (log_parse_name(name, LOG_MARK_SUFFIX, &number) && number == k->r->mark)
+        k->has_mark = true;
+    else if (log_parse_mark(name, &number) && number >= k->r->mark)
+        k->has_successor |= number / LOG_MARKS_APART == k->r->mark / LOG_MARKS_APART;
     if (log_parse_name(name, ".log", &number))
         vec_push(&k->segments, number);
     return 0;
@@ -68,12 +68,11 @@ static int look(struct look *k)
     int err = r->fs->list(r->fs->arg, r->dir, note_name, k);
     if (err != 0)
         return err == -ENOENT || err == -ENOTDIR ? RESTORING_VOID : err;
-    bool has_left = (k->has_successor || r->is_elsewhere) && !MUTANT(MUTANT_LEFT_MARK_RETURNS);
-    if (!k->has_mark && has_left)
+    if (!k->has_mark && k->has_successor && !MUTANT(MUTANT_LEFT_MARK_RETURNS))
         return RESTORING_VOID;
     if ((!k->has_mark || (l->flags & LAYOUT_FIRST)) && (err = metadata_compare(k)) != 0)
         return err;
-    if (!k->has_mark && !k->is_same && !k->is_torn)
+    if (!k->has_mark && !k->is_same && (!k->is_torn || r->is_elsewhere))
         return RESTORING_VOID;
     bool lacks = !k->has_mark || k->is_torn;
     FOR_EACH (base, l->segments.items, (ptrdiff_t)l->segments.count)

@@ -8,13 +8,14 @@
  *   the folder has                              because                          the layout
  *   the mark                                                                     counts
  *   a successor of the mark                     the log has left the journal     is void
- *   neither, but another folder has one         the log was put away             is void
  *   neither, and the same partition.metadata    the mark was never synced        counts
  *   neither, and a torn partition.metadata      nothing in it was ever synced    counts if first
+ *     unless another folder has one of them     the log has another name now     is void
  *   neither, and another partition.metadata     it is another log                is void
  *   nothing, not even its name                  it was removed or moved          is void
  *
  * A first layout counts only when the folder's own name is durable, which makes the last row true.
+ * Other folders have no say about one that can tell which log it is.
  */
 #pragma once
 
@@ -25,7 +26,7 @@ struct restoring {
     const char *dir;
     int64_t mark;
     const struct layout *layout;
-    bool is_elsewhere; /* a folder that was put away has the mark, or a successor */
+    bool is_elsewhere; /* some folder has the mark, or a successor */
 };
 
 enum restoring_state { RESTORING_VOID, RESTORING_WHOLE, RESTORING_LACKS_FILES };

@@ -1,6 +1,9 @@
 /* New logs, segments and epochs that are durable only in the journal. */
+#include <inttypes.h>
+
 #include "replication/journal/replay.h"
 #include "replication/log/log_doubt.h"
+#include "replication/log/log_internal.h"
 #include "tests/unit/replication/journal/journal_fixture.h"
 
 #define LOGS 20
@@ -221,17 +224,67 @@ JOURNAL_TEST(a_folder_that_was_never_synced_keeps_no_batch_but_the_journals)
     replicas_close(rs);
 }
 
-JOURNAL_TEST(a_log_on_the_shelf_is_not_made_again_in_a_new_folder_of_its_name)
+JOURNAL_TEST(a_log_that_has_another_name_is_not_made_again_in_a_new_folder_of_its_old_one)
 {
-    char kept[FS_PATH_MAX];
-    struct replicas *rs = start();
-    acked(rs, leader(rs, 0));
-    lose_power(rs);
-    partition_folder_name(in_first("t-0"), topic_t, "-stray", kept);
-    assert_int_equal(rename(in_first("t-0"), kept), 0);
-    assert_int_equal(mkdir(in_first("t-0"), 0700), 0);
-    replicas_close(start());
-    assert_int_equal(access(in_first("t-0/00000000000000000000.log"), F_OK), -1);
+    static const char *const names[] = {"t-0.id-stray", "undeleted-0"};
+    FOR_EACH (name, names, (ptrdiff_t)ARRAY_COUNT(names)) {
+        char kept[FS_PATH_MAX];
+        struct replicas *rs = start();
+        acked(rs, leader(rs, 0));
+        lose_power(rs);
+        snprintf(kept, sizeof(kept), "%s", in_first(*name));
+        assert_int_equal(rename(in_first("t-0"), kept), 0);
+        assert_int_equal(mkdir(in_first("t-0"), 0700), 0);
+        replicas_close(start());
+        assert_int_equal(access(in_first("t-0/00000000000000000000.log"), F_OK), -1);
+        assert_int_equal(access(kept, F_OK), 0);
+        assert_int_equal(journal_teardown(state), 0);
+        assert_int_equal(journal_setup(state), 0);
+    }
+}
+
+/* As before a compaction. Returns the successor of the mark. */
+static int64_t leave(struct replica *r)
+{
+    mutex_lock(&r->lock);
+    assert_int_equal(log_leave_journal(log_of(r)), 0);
+    int64_t left = log_of(r)->left_mark;
+    mutex_unlock(&r->lock);
+    return left;
+}
+
+static void put_left_mark(const char *folder, int64_t mark)
+{
+    char name[128];
+    snprintf(name, sizeof(name), "%s/%020" PRId64 LOG_LEFT_SUFFIX, folder, mark);
+    assert_int_equal(fs_put_text(&fs_real, in_first(name), ""), 0);
+}
+
+/* The power cut takes the last join of t-0. The other folder is that of the log which got the next
+ * mark, and has left less often; or it is somebody's copy of t-0. */
+JOURNAL_TEST(no_other_folder_makes_the_records_of_a_log_void)
+{
+    for (int is_copy = 0; is_copy < 2; is_copy++) {
+        struct replicas *rs = start();
+        struct replica *r = leader(rs, 0), *next = leader(rs, 1);
+        int64_t left = 0, end = acked(rs, r);
+        acked(rs, next);
+        int64_t other = leave(next);
+        for (int i = 0; i < 3; i++) {
+            left = leave(r);
+            end = journaled(rs, r);
+        }
+        lose_power(rs);
+        lose_name(LOG_MARK_SUFFIX);
+        put_left_mark("t-0", left);
+        assert_int_equal(mkdir(in_first("t-9.id-stray"), 0700), 0);
+        put_left_mark("t-9.id-stray", is_copy ? left : other);
+        rs = start();
+        assert_whole(rs, 0, end);
+        replicas_close(rs);
+        assert_int_equal(journal_teardown(state), 0);
+        assert_int_equal(journal_setup(state), 0);
+    }
 }
 
 JOURNAL_TEST(a_log_that_may_lack_records_syncs_its_own_folder)
