@@ -52,8 +52,16 @@ def received(cluster):
 
 def await_orders(cluster, when):
     before = set(sent(cluster))
-    until(f"new orders from each partition {when}", PATIENCE_S,
-          lambda: len({order[1] for order in set(received(cluster)) - before}) == PARTITIONS)
+
+    def partitions(orders):
+        return sorted({order[1] for order in set(orders) - before})
+
+    try:
+        until(f"new orders from each partition {when}", PATIENCE_S,
+              lambda: len(partitions(received(cluster))) == PARTITIONS)
+    except Failure as late:
+        raise Failure(f"{late}; sent to {partitions(sent(cluster))}, "
+                      f"received from {partitions(received(cluster))}") from None
     say(f"orders flow {when}")
 
 

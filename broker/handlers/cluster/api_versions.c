@@ -103,7 +103,12 @@ HANDLER(api_versions)
     if (!software_note(req, in) || target_incomplete(req, in)) {
         out->error_code = ERR_INVALID_REQUEST;
     } else if (wrong_target(req, in)) {
+        /* Java 4.4 then closes only its connections to listed brokers. It would wait for ever on
+         * one that was meant for a coordinator. */
         out->error_code = ERR_REBOOTSTRAP_REQUIRED;
+        req->close_after = true;
+        request_reply(req);
+        return;
     } else {
         keys_fill(req, out);
         features_fill(req, out);

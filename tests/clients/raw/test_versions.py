@@ -70,11 +70,14 @@ def test_c15_version_5_with_only_one_of_cluster_and_node_is_an_invalid_request(a
     assert api.api_versions(admin, 5, cluster_id=None, node_id=1).error == 42
 
 
-def test_c15_version_5_with_a_wrong_cluster_or_node_says_rebootstrap(admin):
+def test_c15_version_5_with_a_wrong_cluster_or_node_says_rebootstrap(target, admin, kind):
     answer = api.metadata(admin, [], 4)
     node = next(n for n, address in answer.brokers.items() if address == admin.address)
-    assert api.api_versions(admin, 5, cluster_id="elsewhere", node_id=node).error == 129
-    assert api.api_versions(admin, 5, cluster_id=answer.cluster_id, node_id=node + 1).error == 129
+    for cluster_id, node_id in ("elsewhere", node), (answer.cluster_id, node + 1):
+        with target.connect(admin.address) as conn:
+            assert api.api_versions(conn, 5, cluster_id=cluster_id, node_id=node_id).error == 129
+            if kind == "millrace":  # Java does not close a connection that it made to a coordinator
+                assert conn.is_closed()
 
 
 def test_c15_every_node_tells_the_same_cluster_id(target):
