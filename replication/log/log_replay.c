@@ -4,6 +4,7 @@
 
 #include "proto/base/logging.h"
 #include "replication/log/log_internal.h"
+#include "replication/log/log_purges.h"
 
 int log_check_canceled(const struct log *log)
 {
@@ -62,10 +63,21 @@ static bool is_replaced(const struct log *log, int64_t offset)
            seg->snapshot_crc != log->producers.snapshot_crc;
 }
 
+/* Whether that snapshot has an open transaction whose marker compaction may have removed since. */
+static bool is_outdated(const struct log *log, int64_t offset)
+{
+    return offset < MIN(log_purges(log).end_offset, log_end_offset(log)) &&
+           producers_first_open(&log->producers) != INT64_MAX;
+}
+
 /* Loads the newest usable snapshot at or below `upto`. Returns the offset from which the headers
- * have to be read, or -errno in a shortage. */
+ * have to be read, or -errno in a shortage.
+ *
+ * A snapshot is usable only if the log still has what happened after it. Otherwise a transaction
+ * would stay open for ever, or a producer's next batch would be out of order. */
 static int64_t load_snapshot(struct log *log, int64_t upto)
 {
+    log_remove_snapshots(log, 0, log->segments.items[0]->base_offset);
     log_remove_snapshots(log, upto + 1, INT64_MAX);
     producers_deinit(&log->producers);
     while (log->snapshots.count > 0) {
@@ -73,7 +85,7 @@ static int64_t load_snapshot(struct log *log, int64_t upto)
         int64_t offset = log->snapshots.items[log->snapshots.count - 1];
         log_snapshot_path(log, offset, path);
         int err = producers_load(&log->producers, log->fs, path);
-        if (err == 0 && is_replaced(log, offset)) {
+        if (err == 0 && (is_replaced(log, offset) || is_outdated(log, offset))) {
             producers_deinit(&log->producers);
             err = -EBADMSG;
         }

@@ -278,25 +278,31 @@ LOG_TEST(a_tombstone_never_goes_in_the_round_that_first_sees_it)
     log_close(log);
 }
 
+/* The record "k1" of a transaction, or the marker that commits it, with a horizon that has
+ * passed. */
+static void append_of_txn(struct log *log, bool control)
+{
+    struct batch_builder b;
+    struct buffer bytes = {0};
+    batch_builder_init(&b);
+    b.header.attributes |= BATCH_TRANSACTIONAL | (control ? BATCH_CONTROL | BATCH_HORIZON : 0);
+    b.header.producer_id = b.header.producer_epoch = b.header.base_timestamp = 1;
+    b.header.base_sequence = -control;
+    batch_builder_append(&b, 1000, control ? SLICE("\0\0\0\1") : SLICE("k1"), SLICE("\0\0\0\0\0\0"),
+                         SLICE_NULL, 0);
+    assert_int_equal(batch_builder_finish(&b, CODEC_NONE, CODEC_LEVEL_DEFAULT, &bytes), 0);
+    assert_int_equal(log_append(log, bytes.data, bytes.size, 0, 1000, &(int64_t){0}), ERR_NONE);
+    batch_builder_deinit(&b);
+    buffer_deinit(&bytes);
+}
+
 /* The marker is copied with a horizon that has passed, and its record is replaced only later. */
 LOG_TEST(a_marker_gets_its_time_after_the_last_record_of_its_transaction)
 {
     struct log_config config = compacted();
     struct log *log = open_new(&config);
-    struct batch_builder b;
-    for (int control = 0; control < 2; control++) {
-        struct buffer bytes = {0};
-        batch_builder_init(&b);
-        b.header.attributes |= BATCH_TRANSACTIONAL | (control ? BATCH_CONTROL | BATCH_HORIZON : 0);
-        b.header.producer_id = b.header.producer_epoch = b.header.base_timestamp = 1;
-        b.header.base_sequence = -control;
-        batch_builder_append(&b, 1000, control ? SLICE("\0\0\0\1") : SLICE("k1"),
-                             SLICE("\0\0\0\0\0\0"), SLICE_NULL, 0);
-        assert_int_equal(batch_builder_finish(&b, CODEC_NONE, CODEC_LEVEL_DEFAULT, &bytes), 0);
-        assert_int_equal(log_append(log, bytes.data, bytes.size, 0, 1000, &(int64_t){0}), ERR_NONE);
-        batch_builder_deinit(&b);
-        buffer_deinit(&bytes);
-    }
+    append_of_txn(log, false);
+    append_of_txn(log, true);
     roll_and_compact(log, 5000);
     producers_expire(&log->producers, 1, 0); /* or its emptied batch would keep the marker */
     for (int round = 0; round < 3; round++) {
@@ -307,6 +313,29 @@ LOG_TEST(a_marker_gets_its_time_after_the_last_record_of_its_transaction)
     append_key(log, 1, "newer");
     roll_and_compact(log, 6000);
     assert_true(read_content(log).offsets[0] > 1);
+    log_close(log);
+}
+
+/* After a crash, the last closed segment is read again, beginning with the snapshot before it. */
+LOG_TEST(a_snapshot_opens_no_transaction_whose_marker_is_purged)
+{
+    struct log_config config = compacted();
+    struct log *log = open_new(&config);
+    append_of_txn(log, false);
+    for (int key = 2; log->segments.count == 1; key++) /* too full to be joined with the next */
+        append_key(log, key, "a value that takes some room");
+    append_of_txn(log, true);
+    producers_expire(&log->producers, 1, 0);
+    for (int64_t now_ms = 5000; now_ms <= 11000; now_ms += 2000) {
+        append_key(log, 1, "newer");
+        roll_and_compact(log, now_ms);
+    }
+    assert_int_equal(log->segments.count, 3);
+    assert_true(log_purges(log).end_offset > log->segments.items[1]->base_offset);
+    int64_t end = log_end_offset(log);
+    log_close(log);
+    log = reopen(&config, false, end);
+    assert_int_equal(producers_first_open(&log->producers), INT64_MAX);
     log_close(log);
 }
 

@@ -286,6 +286,29 @@ LOG_TEST(producer_state_is_rebuilt_without_or_with_torn_snapshots)
     log_close(log);
 }
 
+/* A power cut has kept the deletion of segments, but not that of their snapshot. */
+LOG_TEST(a_snapshot_from_before_the_first_segment_is_not_used)
+{
+    struct log_config config = small_segments();
+    struct log *log = open_new(&config);
+    struct batch_spec spec = {.records = 1, .timestamp = 1000, .producer_id = 5};
+    for (; spec.base_sequence < 2; spec.base_sequence++) {
+        assert_int_equal(append_spec(log, spec, 0, &(int64_t){0}), ERR_NONE);
+        assert_int_equal(log_roll(log, log_end_offset(log), 1000), ERR_NONE);
+    }
+    assert_int_equal(flush(log), ERR_NONE);
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(log_delete_first(log, 1000), 0);
+    log_close(log);
+    set_size("00000000000000000002.snapshot", 0);
+    log = reopen(&config, false, 2);
+    struct batch_header next = {.producer_id = 5, .base_sequence = 2};
+    enum error_code err;
+    int64_t base, time;
+    assert_int_equal(log_check_producer(log, &next, 0, &err, &base, &time), PRODUCER_OK);
+    log_close(log);
+}
+
 static int no_descriptor_for_snapshots(void *arg, const char *path, enum fs_open_mode mode,
                                        struct fs_file *file)
 {
