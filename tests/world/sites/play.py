@@ -115,7 +115,10 @@ class Play:
     def _end(self) -> None:
         pair, ended_at, found = self.pair, time.monotonic(), []
         self.story.tell("the clients end")
-        self.shift.finish()
+        try:
+            self.shift.finish()
+        except GaveUp:  # a client may be stuck because records are lost, which must be told
+            self.shift.halt()
         self._judge_shift(pair.active, ended_at)
 
         def are_equal() -> bool:
