@@ -20,6 +20,9 @@ FETCH_AGAIN = errors.NO_LEADER | {errors.FENCED_LEADER_EPOCH, errors.UNKNOWN_TOP
 # Java's consumer hands the error of an acknowledgement to the application, and goes on.
 ACKNOWLEDGE_FAILED = (FETCH_AGAIN | errors.NO_COORDINATOR | errors.WRITE_AGAIN
                       | {errors.INVALID_RECORD_STATE})
+# A session may outlive a leader epoch and its locks. If the job is then beyond all that the queue
+# remembers, the error is another one, as in Kafka.
+LOCK_FORGOTTEN = errors.INVALID_REQUEST, "The offset was not handed out by this leader."
 
 Acknowledgements = dict[int, dict[int, int]]  # for each partition and offset, one of the types
 
@@ -122,8 +125,10 @@ class Worker(Client):
                 index, fetch_error = answer.number(">i"), 0
                 if api == SHARE_FETCH:
                     fetch_error, _ = answer.number(">h"), answer.string()
-                error, _, _ = answer.number(">h"), answer.string(), answer.take(">ii")
+                error, reason, _ = answer.number(">h"), answer.string(), answer.take(">ii")
                 answer.tags()
+                if (error, reason) == LOCK_FORGOTTEN:
+                    error = errors.INVALID_RECORD_STATE
                 if fetch_error == errors.CORRUPT_MESSAGE:
                     self.expect_damage(broker, self.jobs[index], "CORRUPT_MESSAGE")
                 else:
