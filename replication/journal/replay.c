@@ -47,9 +47,9 @@ struct replay {
     struct fs_file file;
     struct journal_header header;
     const char *damage; /* NULL: none */
-    struct buffer block, compared;
+    struct buffer block, compared, key;
     VEC(struct journal_numbers) numbers; /* of the blocks */
-    struct map runs;                     /* mark and base offset -> struct run */
+    struct map runs;                     /* mark, base offset and folder -> struct run */
     struct map folders;                  /* name -> struct folder */
     struct map marks;                    /* mark / LOG_MARKS_APART -> the last one in any folder */
     struct drain drain;                  /* has the references */
@@ -61,8 +61,11 @@ static int run_of(struct replay *r, const struct journal_entry *entry, struct ru
 {
     const struct fs *fs = r->place->fs;
     char dir[FS_PATH_MAX], path[FS_PATH_MAX];
-    int64_t key[] = {entry->mark, entry->segment};
-    if ((*out = map_find(&r->runs, MAP_KEY(key))) != NULL)
+    int64_t numbers[] = {entry->mark, entry->segment};
+    r->key.size = 0;
+    buffer_append(&r->key, numbers, sizeof(numbers));
+    buffer_append_slice(&r->key, entry->folder); /* successors of version 2's marks can be equal */
+    if ((*out = map_find(&r->runs, buffer_slice(&r->key))) != NULL)
         return 0;
     snprintf(dir, sizeof(dir), "%s/" SLICE_FMT, r->place->dir, SLICE_ARG(entry->folder));
     struct segment *seg = segment_new(fs, dir, entry->segment);
@@ -77,7 +80,7 @@ static int run_of(struct replay *r, const struct journal_entry *entry, struct ru
         segment_unref(seg);
     *out = mem_zalloc(sizeof(**out));
     (*out)->seg = err == 0 ? seg : NULL;
-    (void)map_put(&r->runs, MAP_KEY(key), *out);
+    (void)map_put(&r->runs, buffer_slice(&r->key), *out);
     return err == -ENOENT || err == -ENOTDIR ? 0 : err;
 }
 
@@ -249,6 +252,7 @@ static int file_use(struct replay *r, int64_t noted_id)
     fs->close(fs->arg, r->file);
     buffer_deinit(&r->block);
     buffer_deinit(&r->compared);
+    buffer_deinit(&r->key);
     vec_deinit(&r->numbers);
     map_deinit(&r->runs);
     return err == -ENOENT ? -EIO : err;

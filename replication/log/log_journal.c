@@ -188,7 +188,7 @@ int log_replace_mark(struct log *log, int64_t mark)
     left_path(log, mark + 1, left);
     int err = name_anew(log->fs, path, left);
     if (err == 0)
-        log->left_mark = mark + 1;
+        log->left_mark = MAX(log->left_mark, mark + 1);
     return err == 0 ? log->fs->sync_dir(log->fs->arg, log->dir) : err;
 }
 

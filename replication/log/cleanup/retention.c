@@ -11,7 +11,8 @@
 int log_delete_first(struct log *log, int64_t now_ms)
 {
     struct segment *seg = log->segments.items[0];
-    int err = seg->journaled ? log_leave_journal(log) : 0; /* a replay would make it again */
+    /* While the mark is there, a replay would make the segment again. */
+    int err = seg->journaled || log->leaves_journal ? log_leave_journal(log) : 0;
     if (err == 0)
         err = segment_rename_deleted(seg);
     if (err != 0)

@@ -53,14 +53,15 @@ static enum error_code open_error(struct log *log, const char *what, int err)
 /* --- The folder --- */
 
 /* The files have all that a journal had for this log. At a start the journal is gone, too. Later it
- * may still have entries with this mark or an earlier one, which a crash must not bring back. */
+ * may still have entries with this mark or an earlier one, which a crash must not bring back. A
+ * replay can leave two marks. The higher one counts, as it would make the other's entries void. */
 static int take_mark(struct log *log, const char *path, int64_t mark)
 {
     if (log->config.identified)
         return log->fs->remove(log->fs->arg, path);
     if (file_name_ends_with(path, LOG_MARK_SUFFIX))
         return log_replace_mark(log, mark);
-    log->left_mark = mark;
+    log->left_mark = MAX(log->left_mark, mark);
     return log->fs->sync_dir(log->fs->arg, log->dir);
 }
 
