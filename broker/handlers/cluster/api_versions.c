@@ -97,17 +97,30 @@ static bool software_note(struct request *req, const struct api_versions_request
     return true;
 }
 
+/* The connection ends in any case, because Java 4.4 would keep one to a coordinator, and wait on it
+ * for ever. The error can also make it lose track of its requests to other brokers. So it does not
+ * get the error within the right cluster: it then connects anew, and looks the name up again. */
+static void send_away(struct request *req, const struct api_versions_request *in,
+                      struct api_versions_response *out)
+{
+    thread_assert(&NET);
+    if (strcmp(req->conn->software_name, "apache-kafka-java") == 0 &&
+        slice_equal(in->cluster_id, req->image->cluster_id)) {
+        request_refuse(req, "it was meant for another broker, which had this address");
+        return;
+    }
+    out->error_code = ERR_REBOOTSTRAP_REQUIRED;
+    req->close_after = true;
+    request_reply(req);
+}
+
 HANDLER(api_versions)
 {
     thread_assert(&NET);
     if (!software_note(req, in) || target_incomplete(req, in)) {
         out->error_code = ERR_INVALID_REQUEST;
     } else if (wrong_target(req, in)) {
-        /* Java 4.4 then closes only its connections to listed brokers. It would wait for ever on
-         * one that was meant for a coordinator. */
-        out->error_code = ERR_REBOOTSTRAP_REQUIRED;
-        req->close_after = true;
-        request_reply(req);
+        send_away(req, in, out);
         return;
     } else {
         keys_fill(req, out);

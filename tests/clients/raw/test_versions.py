@@ -80,6 +80,20 @@ def test_c15_version_5_with_a_wrong_cluster_or_node_says_rebootstrap(target, adm
                 assert conn.is_closed()
 
 
+def test_java_at_the_wrong_broker_of_its_cluster_is_only_disconnected(target, admin, kind):
+    if kind != "millrace":
+        pytest.skip("Apache Kafka answers REBOOTSTRAP_REQUIRED")
+    answer = api.metadata(admin, [], 4)
+    node = next(n for n, address in answer.brokers.items() if address == admin.address)
+    java = {"name": "apache-kafka-java", "node_id": node + 1}
+    with target.connect(admin.address) as conn:
+        conn.send(wire.API_VERSIONS, 5,
+                  api.api_versions_body(5, cluster_id=answer.cluster_id, **java))
+        assert conn.is_closed()
+    with target.connect(admin.address) as conn:
+        assert api.api_versions(conn, 5, cluster_id="elsewhere", **java).error == 129
+
+
 def test_c15_every_node_tells_the_same_cluster_id(target):
     ids = set()
     for address in target.addresses:
