@@ -136,13 +136,20 @@ static int cut_off(struct cut *c)
     int err = 0;
     for (size_t i = c->later.count; err == 0 && i > 0; i--)
         err = take_later(c, c->later.items[i - 1]);
-    if (err == 0 && c->aside[0] != '\0')
+    if (err == 0 && c->aside[0] != '\0') { /* a torn end that returns is only cut again */
         err = fs->sync_dir(fs->arg, c->aside);
+        if (err == 0)
+            err = log_cutting_begin(c->log);
+    }
     if (err == 0)
         err = fs->sync_dir(fs->arg, c->log->dir);
     if (err == 0)
         err = fs->truncate(fs->arg, c->file, c->at->position);
-    return err == 0 ? fs->sync(fs->arg, c->file) : err;
+    if (err == 0)
+        err = fs->sync(fs->arg, c->file);
+    if (err == 0)
+        log_cutting_end(c->log);
+    return err;
 }
 
 static int cut_open(struct cut *c, const char *path)

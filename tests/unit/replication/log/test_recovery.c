@@ -111,6 +111,32 @@ LOG_TEST(damage_above_the_recovery_point_is_cut_below_it_refused)
     log_close(log);
 }
 
+static int truncate_and_stop(void *arg, struct fs_file file, int64_t size)
+{
+    assert_int_equal(fault_truncate(arg, file, size), 0);
+    return size > 0 ? -EIO : 0; /* the indexes are emptied before */
+}
+
+/* Otherwise a power cut could bring the whole batches behind the damage back. */
+LOG_TEST(a_cut_that_a_start_did_not_sync_is_synced_by_the_next)
+{
+    struct log_config config = log_config_default();
+    struct log *log = open_new(&config);
+    for (int i = 0; i < 4; i++)
+        append(log, 1, 0);
+    int64_t batch_bytes = log_size_bytes(log) / 4;
+    log_close(log);
+    put_bytes(FIRST ".log", "X", 1, 2 * batch_bytes - 5);
+    faults.fs.truncate = truncate_and_stop;
+    assert_int_not_equal(try_open(&config, false, 1), ERR_NONE);
+    assert_int_equal(get_size(FIRST ".log"), batch_bytes);
+    faults.fs.truncate = fault_truncate;
+    faults.syncs = 0;
+    log = reopen(&config, false, 1);
+    assert_true(log->recovery.was_cutting && faults.syncs > 0);
+    log_close(log);
+}
+
 LOG_TEST(missing_segment_in_the_middle_is_refused)
 {
     struct log_config config = small_segments();
