@@ -4,6 +4,7 @@
 
 #include "proto/base/logging.h"
 #include "replication/log/log_internal.h"
+#include "replication/log/log_parts.h"
 #include "replication/log/log_purges.h"
 
 int log_check_canceled(const struct log *log)
@@ -85,6 +86,9 @@ static int64_t load_snapshot(struct log *log, int64_t upto)
         int64_t offset = log->snapshots.items[log->snapshots.count - 1];
         log_snapshot_path(log, offset, path);
         int err = producers_load(&log->producers, log->fs, path);
+        /* Nothing else knows the producers of the records before the first segment. */
+        if (err == 0 && offset == log->segments.items[0]->base_offset && is_outdated(log, offset))
+            log_forget_deleted_txns(log, offset);
         if (err == 0 && (is_replaced(log, offset) || is_outdated(log, offset))) {
             producers_deinit(&log->producers);
             err = -EBADMSG;

@@ -339,6 +339,23 @@ LOG_TEST(a_snapshot_opens_no_transaction_whose_marker_is_purged)
     log_close(log);
 }
 
+LOG_TEST(the_snapshot_before_the_first_segment_keeps_its_producers_after_a_purge)
+{
+    struct log_config config = compacted();
+    struct log *log = open_new(&config);
+    append_of_txn(log, false);
+    assert_int_equal(log_roll(log, 1, 1000), ERR_NONE);
+    append_key(log, 1, "newer");
+    assert_int_equal(flush(log), ERR_NONE);
+    assert_int_equal(log_delete_first(log, 1000), 0);
+    assert_int_equal(log_purges_store(log, 2), 0);
+    log_close(log);
+    log = reopen(&config, false, 0);
+    assert_int_equal(producers_first_open(&log->producers), INT64_MAX);
+    assert_int_equal(log_producer_last_offset(log, 1), 0);
+    log_close(log);
+}
+
 LOG_TEST(the_longest_delays_do_not_wrap_around)
 {
     struct log_config config = compacted();
