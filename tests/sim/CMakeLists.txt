@@ -191,16 +191,6 @@ function(known_to_fail program seed reason)
   set_tests_properties(${program}_known_to_fail_${seed} PROPERTIES LABELS sim TIMEOUT 120
                        PASS_REGULAR_EXPRESSION "seed ${seed} failed: t=[0-9]+ ms: ${reason}\n")
 endfunction()
-# A mirror's log begins within a batch below the start of its empty store. Its own start stays there
-# until the metadata changes, and the history cannot be read from it.
-known_to_fail(sim_partition 1798632113730 "A's store has records that are not committed")
-# A compacted mirror has the records of an aborted transaction, and shows them as committed.
-known_to_fail(sim_partition 1798632124070 "offset 222 is aborted, but does not seem so at A2")
-# A tier is switched off and on. A follower's log then begins after the store's end.
-known_to_fail(sim_partition 1798632123852 "B0 lacks offset 231")
-# A former leader of a mirror has copied records after their compaction, and the next one before it.
-# After a failover, the former one lacks a value that only records beyond the mirror end replace.
-known_to_fail(sim_partition 1798632143877 "B2 lacks offset 74")
 
 # The simulation must find each mutant; the arguments are mutant-seed pairs. The seed is tried
 # first. After a code change it may miss, so others are tried then (tests/sim/mutants prints them).

@@ -124,6 +124,13 @@ void check_replica(struct node *node, struct cluster *c, int64_t from)
     if (!is_asked(node) || p->tier.version != head_of(node->c).version)
         return; /* the objects of an older head may be gone */
     int64_t local = partition_tier_served_start(p);
+    /* A consumer gets a batch that begins in the store from there, and whole. */
+    if (local > from && local < MIN(p->tier.end_offset, history_end(c)))
+        local = MAX(local, batch_next_offset(&c->history.items[local - 1].header));
+    /* A DeleteRecords that only this replica has carried out may have come before the uploads. */
+    int64_t disk_start = log_start_offset(p->log);
+    if (disk_start > p->tier.end_offset && disk_start <= c->w->deleted_offset)
+        from = MAX(from, disk_start);
     int64_t end = MIN(history_end(c), log_end_offset(p->log));
     struct reader r = {c, node->name, from, end, .told_from = MAX(local, from)};
     struct partition_read read;

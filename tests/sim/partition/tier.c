@@ -281,13 +281,14 @@ void tier_step(struct node *node)
         job_begin(node);
     if (node->job.task != TIER_NOTHING && node->job.awaited == 0)
         job_resume(node);
-    if (draw(w, 10) != 0)
-        return;
-    (void)partition_apply_retention(node->p, (struct age){w->now_ms, true});
+    if (draw(w, 10) == 0) {
+        (void)partition_apply_retention(node->p, (struct age){w->now_ms, true});
+        log_remove_deleted(node->p->log, w->now_ms);
+        tier_cache_tend(node->reader.cache);
+    }
+    /* In each step, because a deletion that a crash has interrupted shows only after the start. */
     if (!partition_is_tiered(node->p) && w->plan.config.log.delete_enabled && w->plan.switches)
         w->deleted_offset = MAX(w->deleted_offset, log_start_offset(node->p->log));
-    log_remove_deleted(node->p->log, w->now_ms);
-    tier_cache_tend(node->reader.cache);
 }
 
 static void loaded(void *arg, struct uuid topic_id, int32_t partition)
