@@ -151,28 +151,47 @@ static bool can_be_spared(const struct partition *p)
            (!s->eligible && others >= MIN(p->config.min_insync_replicas, s->replicas_count));
 }
 
+/* Where step 4 begins; INT64_MAX: it is not taken. A replica compacts only what is committed. So
+ * what this log lacks from here on was gone at the source when a former leader copied it. */
+static int64_t uncompacted_offset(const struct partition *p)
+{
+    if (!p->config.log.compact_enabled || !compares_batches(p) || !can_be_spared(p))
+        return INT64_MAX;
+    return MAX(p->high_watermark, log_cleaned_offset(p->log));
+}
+
+static int walk_end(struct walk *w, enum cut_reason reason, int64_t other_offset)
+{
+    w->reason = reason;
+    w->other_offset = other_offset;
+    return 1;
+}
+
 /* Returns 1 to stop. */
 static int see_own(void *arg, const struct log_found *found)
 {
     struct walk *w = arg;
-    const struct batch_header *ours = &found->header;
+    const struct batch_header *ours = &found->header, *theirs = &w->theirs;
     int64_t open = can_be_spared(w->p) ? next_open(w->p, w->offset) : INT64_MAX;
+    int64_t uncompacted = MAX(w->offset, uncompacted_offset(w->p));
     w->offset = batch_next_offset(ours);
     /* Compaction has gone by a marker that is cut if this log lacks the batch, too. */
-    while (open >= ours->base_offset && w->end_offset <= ours->base_offset)
+    while (open >= ours->base_offset && w->end_offset <= ours->base_offset) {
+        if (theirs->base_offset >= uncompacted && theirs->records_count > 0)
+            return walk_end(w, CUT_THINNER, theirs->base_offset);
         if (!walk_on(w))
             return 1;
-    bool lacks = w->theirs.base_offset > batch_last_offset(ours);
-    if (open < ours->base_offset || (open == ours->base_offset && lacks)) {
-        w->other_offset = open;
-        w->reason = CUT_TXN_COMPACTED;
-        return 1;
     }
-    if (lacks || !compares_batches(w->p) || !differ(ours, &w->theirs))
+    bool lacks = theirs->base_offset > batch_last_offset(ours);
+    if (open < ours->base_offset || (open == ours->base_offset && lacks))
+        return walk_end(w, CUT_TXN_COMPACTED, open);
+    if (lacks || !compares_batches(w->p))
         return 0;
-    w->other_offset = MIN(ours->base_offset, w->theirs.base_offset);
-    w->reason = CUT_OTHER_BATCH;
-    return 1;
+    if (differ(ours, theirs))
+        return walk_end(w, CUT_OTHER_BATCH, MIN(ours->base_offset, theirs->base_offset));
+    if (theirs->base_offset >= uncompacted && theirs->records_count > ours->records_count)
+        return walk_end(w, CUT_THINNER, theirs->base_offset);
+    return 0;
 }
 
 enum error_code partition_compare_records(struct partition *p, int64_t offset, struct slice records,
@@ -215,9 +234,13 @@ bool partition_compare_takes(struct partition *p, const struct fetched *answer, 
                              enum error_code *err, struct partition_effects *fx)
 {
     *err = ERR_NONE;
+    /* What was to be compared may have been deleted since the fetch. So a refusal may be for
+     * another offset than the log's end. If the leader has that end, the next answer tells. */
     if (!partition_is_comparing(p)) {
+        int64_t end = log_end_offset(p->log);
         p->compare.step = COMPARE_DONE;
-        return false;
+        return answer->error_code == ERR_OFFSET_OUT_OF_RANGE && end >= answer->log_start_offset &&
+               end <= answer->high_watermark;
     }
     /* The leader knows none of this log's epochs. Its own log may grow before the next fetch, which
      * would then prove a position that was never compared. So this refusal counts. */

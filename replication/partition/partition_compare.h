@@ -18,11 +18,15 @@
  *    marker. It would never end that transaction. So this step is also taken in a topic without a
  *    mirror that allows unclean elections. A member of the ISR waits until it has left that. One
  *    that min.insync.replicas needs, or that is eligible, keeps its records and the transaction.
+ * 4. In a compacted topic, it also cuts at the first batch above its high watermark of which the
+ *    leader has more records. Two leaders may have copied that batch before and after the source
+ *    compacted it, and a failover may come before the values that replaced those records. The ISR
+ *    and eligible replicas are treated as in step 3.
  *
- * Steps 2 and 3 go together, in the order of the offsets.
+ * Steps 2 to 4 go together, in the order of the offsets.
  *
  * So it tells only positions that it has compared, and gives up only what the leader was seen to
- * have replaced. These are ordinary fetches, which a leader of any release answers.
+ * have replaced or to have more of. These are ordinary fetches, which any release answers.
  *
  * Pure, like partition.h, and under the same lock.
  */

@@ -116,7 +116,8 @@ static enum error_code truncate_diverging(struct partition *p, const struct fetc
      * them are in the store, so a tiered log keeps its place and its producers. */
     if (end_offset < 0)
         offset = partition_tier_has_records(p) ? log_start_offset(p->log) : 0;
-    return follower_cut_back(p, CUT_DIVERGED, offset, now_ms, fx);
+    enum error_code err = follower_cut_back(p, CUT_DIVERGED, offset, now_ms, fx);
+    return err == ERR_NONE ? purges_after_cut(p, answer, fx) : err;
 }
 
 /* Handles ERR_OFFSET_OUT_OF_RANGE, which is never fatal. Either the leader has deleted everything
@@ -146,7 +147,8 @@ static enum error_code recover_out_of_range(struct partition *p, const struct fe
     if (answer->high_watermark == answer->log_start_offset &&
         !partition_node_in(p->state.isr, p->state.isr_count, p->node_id))
         return start_over(p, CUT_OUT_OF_RANGE, answer->log_start_offset, fx);
-    return truncate_to(p, CUT_OUT_OF_RANGE, answer->high_watermark, now_ms, fx);
+    enum error_code err = truncate_to(p, CUT_OUT_OF_RANGE, answer->high_watermark, now_ms, fx);
+    return err == ERR_NONE ? purges_after_cut(p, answer, fx) : err;
 }
 
 /* Only committed records are compacted, so the batch after a gap ends below the leader's high

@@ -77,6 +77,25 @@ bool purges_begin_copy(const struct partition *p, const struct fetched *answer,
            !is_same_copy(p, answer, purges) && !MUTANT(MUTANT_PURGES_IGNORED);
 }
 
+static bool is_copy_of_leader(const struct partition *p)
+{
+    return p->copy.begun && p->copy.leader_epoch == p->state.leader_epoch;
+}
+
+static enum error_code begin_empty(struct partition *p, const struct fetched *answer,
+                                   int64_t purged, struct partition_effects *fx)
+{
+    int64_t end = log_end_offset(p->log);
+    struct cut cut = {CUT_LEADER_PURGED, .empties = true, .start_offset = answer->log_start_offset};
+    if (log_start_offset(p->log) >= end && end <= answer->log_start_offset)
+        return ERR_NONE;
+    if (cut_refusal(p, &cut) == NULL)
+        LOG_WARN("copying the log anew, because tombstones or markers that it lacks are gone",
+                 "topic=%s partition=%d leader=%d end=%lld purged_below=%lld", p->topic, p->index,
+                 p->state.leader, (long long)end, (long long)purged);
+    return partition_cut(p, &cut, fx);
+}
+
 enum error_code purges_follow(struct partition *p, const struct fetched *answer,
                               struct log_purges purges, struct partition_effects *fx)
 {
@@ -86,24 +105,29 @@ enum error_code purges_follow(struct partition *p, const struct fetched *answer,
     if (!purges_begin_copy(p, answer, purges))
         return ERR_NONE;
     enum error_code err = ERR_NONE;
+    bool of_this_leader = is_copy_of_leader(p);
     p->copy.begun = false;
     /* A mirror counts records as purged before it has them, and a copy keeps the count of a leader
      * that an unclean election has replaced. A member of the ISR lacks none of those that count.
-     * The watermark proves that it is still one, because its metadata may be old. */
-    bool current = end >= answer->high_watermark &&
-                   (end >= purges.end_offset || is_or_was_mirrored(p)) &&
-                   partition_node_in(p->state.isr, p->state.isr_count, p->node_id);
-    if (!current && (log_start_offset(p->log) < end || end > answer->log_start_offset)) {
-        struct cut cut = {CUT_LEADER_PURGED, .empties = true,
-                          .start_offset = answer->log_start_offset};
-        if (cut_refusal(p, &cut) == NULL)
-            LOG_WARN("copying the log anew, because tombstones or markers that it lacks are gone",
-                     "topic=%s partition=%d leader=%d end=%lld purged_below=%lld", p->topic,
-                     p->index, p->state.leader, (long long)end, (long long)purged);
-        err = partition_cut(p, &cut, fx);
-    }
+     * The watermark proves that it is still one, because its metadata may be old. Nor does a copy
+     * of this leader that has reached the watermark, and so may be joining the ISR. */
+    bool current =
+        end >= answer->high_watermark && (end >= purges.end_offset || is_or_was_mirrored(p)) &&
+        (of_this_leader || partition_node_in(p->state.isr, p->state.isr_count, p->node_id));
+    if (!current)
+        err = begin_empty(p, answer, purged, fx);
     if (err == ERR_NONE && !MUTANT(MUTANT_PURGES_NOT_INHERITED))
         err = purges_store(p, purges.end_offset);
     p->copy = (struct partition_copy){err == ERR_NONE, answer->leader_epoch, purges.count};
     return err;
+}
+
+enum error_code purges_after_cut(struct partition *p, const struct fetched *answer,
+                                 struct partition_effects *fx)
+{
+    int64_t end = log_end_offset(p->log), purged = log_purges(p->log).end_offset;
+    if (end >= purged || end <= log_start_offset(p->log) || is_copy_of_leader(p) ||
+        partition_node_in(p->state.isr, p->state.isr_count, p->node_id))
+        return ERR_NONE;
+    return begin_empty(p, answer, purged, fx);
 }

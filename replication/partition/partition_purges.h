@@ -5,7 +5,8 @@
  * 1. With its records the leader tells below which offset it has purged. A follower whose log ends
  *    below that offset may have a record whose tombstone or marker it will never get. So it begins
  *    with an empty log. It goes on with that copy only while the same leader has purged nothing
- *    more: then each record that it got still has its tombstone or marker on the leader.
+ *    more: then each record that it got still has its tombstone or marker on the leader. Or it has
+ *    reached that leader's high watermark, and so has got all that was purged.
  * 2. No replica purges while another one is outside the ISR. This only saves copies: a new replica
  *    can finish, and one that restarts keeps its log. A replica whose broker or disk is down is
  *    waited for only so long, because it may never return.
@@ -36,6 +37,10 @@ bool purges_begin_copy(const struct partition *p, const struct fetched *answer,
  * fx->cut is set afterwards, drop the answer. */
 enum error_code purges_follow(struct partition *p, const struct fetched *answer,
                               struct log_purges purges, struct partition_effects *fx) MUST_CHECK;
+/* Rule 1 for a follower that `answer` has just truncated. If that waited for the next records, the
+ * follower might be in the ISR by then. */
+enum error_code purges_after_cut(struct partition *p, const struct fetched *answer,
+                                 struct partition_effects *fx) MUST_CHECK;
 /* Stores another offset, and waits for the disk. */
 enum error_code purges_store(struct partition *p, int64_t end_offset) MUST_CHECK;
 /* For partition.c. After an unclean election, the log may be a copy that was not finished. */

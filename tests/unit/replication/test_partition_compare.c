@@ -276,6 +276,47 @@ LOG_TEST(a_follower_compares_the_lost_range_also_below_its_watermark)
     pair_close(pair);
 }
 
+/* It has copied the offsets 2 and 3 after the source compacted them, and the leader before. */
+static struct pair pair_with_thinner_follower(int records_left, int64_t watermark)
+{
+    struct pair pair = pair_open(0, 0, 0);
+    for (int offset = 0; offset < 6; offset += 2) {
+        struct batch_builder b;
+        struct buffer thinned = {0};
+        source_sends(pair.leader, offset, -1, 0, false);
+        if (offset != 2)
+            source_sends(pair.follower, offset, -1, 0, false);
+        if (offset != 2 || records_left == 0)
+            continue;
+        batch_builder_init(&b);
+        batch_builder_append(&b, 1, SLICE_NULL, SLICE("v"), SLICE_NULL, 0);
+        b.header.last_offset_delta = 1;
+        assert_int_equal(batch_builder_finish(&b, CODEC_NONE, 0, &thinned), 0);
+        batch_builder_deinit(&b);
+        copy_batch(pair.follower, thinned, offset, 0);
+    }
+    pair.follower->high_watermark = watermark;
+    pair.follower->config.log.compact_enabled = true;
+    return pair;
+}
+
+LOG_TEST(a_follower_that_can_be_spared_copies_uncommitted_records_that_only_its_leader_has)
+{
+    for (int i = 0; i < 2 * 3; i++) {
+        bool committed = i / 2 == 1, eligible = i / 2 == 2;
+        struct pair pair = pair_with_thinner_follower(i % 2, committed ? 4 : 2);
+        bool keeps = committed || eligible;
+        pair.leader->state.eligible = eligible;
+        if (!keeps)
+            assert_int_equal(follower_follows(pair, 3), ERR_OPERATION_NOT_ATTEMPTED);
+        assert_int_equal(follower_follows(pair, 1), ERR_NONE);
+        assert_int_equal(log_end_offset(pair.follower->log), 6);
+        assert_int_equal(log_size_bytes(pair.follower->log) < log_size_bytes(pair.leader->log),
+                         keeps);
+        pair_close(pair);
+    }
+}
+
 /* It has noted purges that it has yet to copy. An unclean election has ended that history. */
 LOG_TEST(only_the_watermark_proves_that_a_member_of_the_isr_lacks_no_tombstone)
 {
@@ -292,6 +333,24 @@ LOG_TEST(only_the_watermark_proves_that_a_member_of_the_isr_lacks_no_tombstone)
         assert_int_equal(purges_follow(pair.follower, &answer, (struct log_purges){0}, &fx),
                          behind ? ERR_OPERATION_NOT_ATTEMPTED : ERR_NONE);
         assert_int_equal(log_end_offset(pair.follower->log), 8);
+        pair_close(pair);
+    }
+}
+
+/* The leader may have added it to the ISR already. */
+LOG_TEST(a_copy_of_the_present_leader_that_has_reached_the_watermark_goes_on_after_a_purge)
+{
+    for (int i = 0; i < 3; i++) { /* such a copy, one that is behind, and one of another leader */
+        struct pair pair = pair_open(10, 8, 8);
+        struct partition_effects fx = {0};
+        lead(pair.leader, 1, FOLLOWS);
+        assert_int_equal(partition_apply(pair.follower, &pair.leader->state, 1, &fx), ERR_NONE);
+        struct fetched answer = {.leader_epoch = partition_leader_epoch(pair.leader),
+                                 .records = SLICE("batch"),
+                                 .high_watermark = i == 1 ? 10 : 8};
+        pair.follower->copy = (struct partition_copy){true, answer.leader_epoch - (i == 2), 0};
+        assert_int_equal(purges_follow(pair.follower, &answer, (struct log_purges){20, 1}, &fx), 0);
+        assert_int_equal(log_end_offset(pair.follower->log), i == 0 ? 8 : 0);
         pair_close(pair);
     }
 }
@@ -380,4 +439,41 @@ LOG_TEST(a_follower_believes_a_leader_that_knows_none_of_its_epochs)
     assert_int_equal(log_end_offset(pair.follower->log), 0);
     source_sends(pair.leader, 0, -1, 0, false);
     assert_int_equal(pair_converges(pair, 1), 0);
+}
+
+LOG_TEST(a_refused_comparison_cuts_nothing_if_its_records_have_left_the_disk_meanwhile)
+{
+    struct pair pair = pair_open(8, 8, 8);
+    struct partition_effects fx = {0};
+    struct fetched answer = {.error_code = ERR_OFFSET_OUT_OF_RANGE,
+                             .leader_epoch = partition_leader_epoch(pair.leader),
+                             .high_watermark = 8,
+                             .diverging_epoch = -1};
+    assert_int_equal(partition_apply(pair.follower, &pair.leader->state, 1, &fx), ERR_NONE);
+    assert_true(partition_is_comparing(pair.follower));
+    assert_int_equal(log_raise_start(pair.follower->log, 8), ERR_NONE);
+    assert_int_equal(partition_fetched(pair.follower, &answer, 1, &fx), ERR_NONE);
+    assert_int_equal(log_end_offset(pair.follower->log), 8);
+    pair_close(pair);
+}
+
+/* Its next position would let it join the ISR, just before the next records empty its log. */
+LOG_TEST(a_follower_that_is_cut_below_its_purges_begins_anew_at_once)
+{
+    for (int i = 0; i < 4; i++) {
+        bool diverges = i & 1, purged = i & 2;
+        struct pair pair = pair_open(0, 10, 0);
+        struct partition_effects fx = {0};
+        lead(pair.leader, 1, (struct partition_mirroring){0});
+        struct fetched answer = {.error_code = diverges ? ERR_NONE : ERR_OFFSET_OUT_OF_RANGE,
+                                 .leader_epoch = partition_leader_epoch(pair.leader),
+                                 .high_watermark = 8,
+                                 .diverging_epoch = diverges ? 0 : -1,
+                                 .diverging_end_offset = 8};
+        assert_int_equal(purges_store(pair.follower, purged ? 10 : 8), ERR_NONE);
+        assert_int_equal(partition_apply(pair.follower, &pair.leader->state, 1, &fx), ERR_NONE);
+        assert_int_equal(partition_fetched(pair.follower, &answer, 1, &fx), ERR_NONE);
+        assert_int_equal(log_end_offset(pair.follower->log), purged ? 0 : 8);
+        pair_close(pair);
+    }
 }
