@@ -145,6 +145,9 @@ enum error_code partition_apply(struct partition *p, const struct partition_stat
     if (state->leader_epoch > before.leader_epoch || p->mirror.unready) {
         p->role = role;
         fx->role_changed = true;
+        /* The sites have changed sides, so what the former source has told is void. */
+        if (state->mirror.own_epoch != before.mirror.own_epoch)
+            p->mirror = (struct partition_mirror){0};
         err = role == PARTITION_LEADER ? become_leader(p, now_ms, fx)
                                        : become_follower(p, now_ms, fx);
     } else if (role == PARTITION_LEADER) {

@@ -24,7 +24,8 @@
  *   ever.
  * - It may have purged tombstones that were not copied, and deleted keys would live on here. The
  *   source does not tell that. So a compacted copy that is more than delete.retention.ms behind
- *   begins anew when it meets compacted records.
+ *   begins anew when it meets compacted records. A new copy first counts the source's log as
+ *   purged, because a follower may still have an older copy with the deleted keys.
  * - Its leader epochs may be above ours. A batch waits until ours is higher, because the log's
  *   epochs must still ascend after a promotion.
  *
@@ -38,8 +39,10 @@
 #include "proto/base/mutant.h"
 #include "proto/records.h"
 #include "replication/log/log_parts.h"
+#include "replication/log/log_purges.h"
 #include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_internal.h"
+#include "replication/partition/partition_purges.h"
 #include "replication/partition/partition_tier.h"
 
 #define MAGIC_POSITION 16 /* in all formats */
@@ -76,11 +79,11 @@ static struct mirror_position position(const struct partition *p)
     if (is_empty(p) && log_latest_epoch(p->log, NULL) < 0)
         from = MAX(from, p->mirror.source_start_offset);
     if (from > end)
-        return (struct mirror_position){from, -1};
+        return (struct mirror_position){from, .last_epoch = -1};
     if (end > 0 && end == p->state.mirror.lost_end_offset) /* the last epoch is a filler's */
-        return (struct mirror_position){end, -1};
+        return (struct mirror_position){end, .last_epoch = -1};
     /* An empty log has nothing that could differ, but may know an epoch that the source forgot. */
-    return (struct mirror_position){end, is_empty(p) ? -1 : last_epoch(p)};
+    return (struct mirror_position){end, .last_epoch = is_empty(p) ? -1 : last_epoch(p)};
 }
 
 /* Followers see that the log was emptied only as long as it is empty. Those outside the ISR learn
@@ -160,7 +163,7 @@ static bool is_valid(const struct batch_header *h, struct slice batch)
 /* The batches at the beginning of an answer that can be appended now. */
 struct sound {
     struct slice records;
-    int64_t base_offset, max_timestamp;
+    int64_t base_offset, end_offset, max_timestamp;
     int32_t first_epoch;
     bool thinned;           /* compaction has removed records */
     struct mirror_need end; /* what has to be done before they are appended */
@@ -210,7 +213,7 @@ static struct sound sound_of(const struct partition *p, int64_t offset,
         s.thinned = s.thinned || h.base_offset > offset || h.records_count <= h.last_offset_delta;
         s.max_timestamp = MAX(s.max_timestamp, h.max_timestamp);
         s.records.size += batch.size;
-        offset = batch_next_offset(&h);
+        offset = s.end_offset = batch_next_offset(&h);
     }
     return s;
 }
@@ -224,6 +227,37 @@ static bool is_stale(const struct partition *p, int32_t source_epoch, int64_t wa
     return config->compact_enabled && !fresh && !is_empty(p) &&
            wall_ms - p->mirror.current_ms > config->delete_retention_ms &&
            !MUTANT(MUTANT_MIRROR_KEEPS_STALE);
+}
+
+/* Whether a crash may have interrupted the cut of a failback, so that this log lacks values. It is
+ * noted as unfinished then (cut_at() in partition_mirror_lead.c), and this process has not begun
+ * it. A log with records in the store is never emptied for that. */
+static bool is_half_cut(const struct partition *p)
+{
+    int64_t end = log_end_offset(p->log);
+    bool begun = p->copy.begun || p->mirror.all_copied;
+    return end <= p->state.mirror.end_offset && end < log_purges(p->log).end_offset && !begun &&
+           log_start_offset(p->log) < end && !partition_tier_has_records(p);
+}
+
+/* The note is made while the log is empty, so that it costs the present followers nothing. It is
+ * not needed if the answer has all that the source has ever had. */
+static bool must_note_purges(const struct partition *p, const struct sound *s, int64_t source_end)
+{
+    return p->config.log.compact_enabled && is_empty(p) && !p->mirror.purges_noted &&
+           s->records.size > 0 && (s->thinned || s->end_offset < source_end);
+}
+
+enum error_code partition_mirror_purged(struct partition *p, int64_t offset)
+{
+    if (!copies(p) || !is_empty(p))
+        return ERR_NONE;
+    enum error_code err = purges_store(p, MAX(offset, log_purges(p->log).end_offset));
+    if (err != ERR_NONE)
+        return err;
+    log_purges_count(p->log, offset);
+    p->mirror.purges_noted = true;
+    return ERR_NONE;
 }
 
 /* --- Lost records --- */
@@ -332,9 +366,11 @@ static enum error_code approach(struct partition *p, int64_t asked, int64_t base
 
 /* --- Answers --- */
 
-static enum error_code append(struct partition *p, int64_t asked, const struct fetched *answer,
-                              int64_t wall_ms, struct mirror_need *need)
+static enum error_code append(struct partition *p, struct mirror_position at,
+                              const struct fetched *answer, int64_t wall_ms,
+                              struct mirror_need *need)
 {
+    int64_t asked = at.offset;
     struct mirror_need then = {0};
     struct sound s = sound_of(p, asked, answer, &then);
     enum error_code err = ERR_NONE;
@@ -344,6 +380,10 @@ static enum error_code append(struct partition *p, int64_t asked, const struct f
         return diverged(p, s.first_epoch, s.base_offset, answer->log_start_offset, need);
     if (s.thinned && is_stale(p, answer->leader_epoch, wall_ms))
         need_cut(p, NEED_ANEW, answer->high_watermark, answer->log_start_offset, need);
+    else if (is_half_cut(p))
+        need_cut(p, NEED_ANEW, answer->high_watermark, log_start_offset(p->log), need);
+    else if (must_note_purges(p, &s, answer->high_watermark))
+        *need = (struct mirror_need){.kind = NEED_PURGED, .offset = answer->high_watermark};
     else if (s.end.kind != NEED_NOTHING)
         *need = s.end;
     else if (s.records.size > 0 || answer->high_watermark == asked)
@@ -361,8 +401,11 @@ static enum error_code append(struct partition *p, int64_t asked, const struct f
     if (err != ERR_NONE)
         return err;
     bool caught_up = log_end_offset(p->log) >= answer->high_watermark;
+    /* An answer may have waited on its way, or for this process. So it shows the source only as of
+     * the request. */
+    int64_t asked_ms = wall_ms - at.age_ms;
     p->mirror.current_ms =
-        caught_up ? wall_ms : MAX(p->mirror.current_ms, MIN(s.max_timestamp, wall_ms));
+        caught_up ? asked_ms : MAX(p->mirror.current_ms, MIN(s.max_timestamp, asked_ms));
     p->mirror.fresh = p->mirror.fresh && !caught_up;
     *need = then;
     return s.err;
@@ -387,7 +430,7 @@ enum error_code partition_mirrored(struct partition *p, struct mirror_position a
     if (answer->high_watermark < 0 || answer->high_watermark > INT64_MAX / 2)
         return ERR_CORRUPT_MESSAGE;
     int64_t end = log_end_offset(p->log);
-    enum error_code err = append(p, at.offset, answer, wall_ms, need);
+    enum error_code err = append(p, at, answer, wall_ms, need);
     p->mirror.source_start_offset = MIN(answer->log_start_offset, answer->high_watermark);
     fx->appended = fx->appended || log_end_offset(p->log) > end;
     isr_advance_watermark(p, p->clock_ms, fx);
@@ -500,9 +543,11 @@ enum error_code partition_mirror_take_start(struct partition *p, bool *behind)
     int64_t start = log_start_offset(p->log);
     *behind = false;
     mirror_forget_deleted(p);
-    /* The start of a tiered partition is in the metadata (../tier/expire.c). */
-    int64_t wanted =
-        MAX(partition_is_tiered(p) ? 0 : partition_mirror_start(p), p->mirror.begun_offset);
+    /* The start of a tiered partition is in the metadata (../tier/expire.c). A log begins with a
+     * whole batch, so it may begin below that, too. */
+    int64_t wanted = MAX(p->tier.start_offset, p->mirror.begun_offset);
+    if (!partition_is_tiered(p))
+        wanted = MAX(wanted, partition_mirror_start(p));
     if (!copies(p) || wanted <= start)
         return ERR_NONE;
     int64_t to = MIN(wanted, p->high_watermark);

@@ -31,6 +31,7 @@
 struct mirror_position {
     int64_t offset;
     int32_t last_epoch; /* -1: none */
+    int64_t age_ms;     /* for partition_mirrored(): the Fetch was sent this long ago */
 };
 
 /* Where to fetch from the source. Returns false if this is no leader of a mirrored partition, or if
@@ -47,6 +48,7 @@ enum mirror_need_kind {
     NEED_END,    /* have the mirror end raised to `offset` and `epoch` */
     NEED_START,  /* ask the source where its log starts, for partition_mirror_started() */
     NEED_BEGIN,  /* call partition_mirror_begin() with `offset`, which waits for the disk */
+    NEED_PURGED, /* call partition_mirror_purged() with `offset`; likewise */
     NEED_FORMAT, /* give up: the caller could not convert the old message at `offset` */
     NEED_STORED, /* give up: it would have to be cut at `offset`, which the store has */
     NEED_HISTORY /* give up: the source's log does not reach `offset`, and cannot say why */
@@ -77,6 +79,8 @@ void partition_mirror_started(struct partition *p, struct mirror_position at, in
 /* Lets an empty log begin at `offset`. */
 enum error_code partition_mirror_begin(struct partition *p, int64_t offset,
                                        struct partition_effects *fx) MUST_CHECK;
+/* Notes that an empty log may miss tombstones and markers below `offset` (partition_purges.h). */
+enum error_code partition_mirror_purged(struct partition *p, int64_t offset) MUST_CHECK;
 /* The high watermark, if every replica which may lead next has reached it. -1: that is not known,
  * because it may have jumped to a new start of the log, which the followers do not have yet. */
 int64_t partition_mirror_committed(const struct partition *p);
@@ -112,6 +116,7 @@ struct partition_mirror {
     bool fresh;          /* it began with an empty log, and has not caught up since */
     bool all_copied;     /* it began with an empty log, and has not cut that since */
     int32_t fresh_epoch; /* of the source, then */
+    bool purges_noted;   /* by partition_mirror_purged(), in this leader epoch */
     int64_t current_ms;  /* the source wrote what this log lacks after this time */
     int64_t source_start_offset; /* as last heard */
     int64_t begun_offset;        /* what it asked for when its log was empty */

@@ -134,8 +134,9 @@ static enum error_code cut_or_empty(struct partition *p, struct cut cut, int64_t
 }
 
 /* What a crash leaves of a compacted log may lack values, and has nothing more to cut. So it counts
- * as an unfinished copy meanwhile, which a follower begins anew (partition_purges.h). If it ends up
- * empty, it stays one: the source may have purged tombstones for what other replicas have kept. */
+ * as an unfinished copy meanwhile, which a follower begins anew (partition_purges.h), and a leader
+ * when its source answers. If it ends up empty, it stays one: the source may have purged tombstones
+ * for what other replicas have kept. */
 static enum error_code cut_at(struct partition *p, struct cut cut, int64_t start_offset,
                               const char *event, struct partition_effects *fx)
 {
@@ -269,6 +270,7 @@ enum error_code mirror_before_leading(struct partition *p, struct partition_effe
     if (err != ERR_NONE)
         return err;
     p->mirror.cut.kind = NEED_NOTHING;
+    p->mirror.purges_noted = false;
     p->mirror.purged_offset = log_size_bytes(p->log) == 0 ? log_purges(p->log).end_offset : 0;
     p->mirror.own_offset = promoted ? own_offset(p) : -1;
     if (mirrored && p->mirror.current_ms == 0)

@@ -159,6 +159,17 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_partition 6001251              an unclean leader writes where a follower has deleted
 #   sim_partition 6019725              deleted records of a lost history have an open transaction
 #   sim_partition 1798631872478        a promoted leader that has started over notes the mirror end
+#   sim_partition 1798632124070,       a mirror's leader freezes with an answer on its way
+#                 1798640599912
+#   sim_partition 1798632113730        a mirror's first batch begins below its empty store's start
+#   sim_partition 1798632143877        a former leader has copied records after their compaction
+#   sim_partition 1798740888624        an old disk has a value whose tombstone a new copy never got
+#   sim_partition 1798751016845        retention empties a follower's disk while it compares
+#   sim_partition 1798841893407        a follower is cut below its purges, and joins the ISR
+#   sim_partition 1798841893787        a leader follows again, and has heard of a later start before
+#   sim_partition 1798632123852        only one replica has deleted records when the tier begins
+#   sim_partition 1798740886206        a replica has purged a tombstone in the middle of a batch
+#   sim_partition 1798740891696        a crash interrupts retention after the tier was switched off
 #   sim_flush 1798547838054            a full disk tears the journal's header
 #   sim_flush 1798547838539            a truncation syncs a file whose flush has just failed
 #   sim_quorum 100086                  a node is sent entries that it has only in its snapshot
@@ -175,7 +186,11 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_partition-1798616484254 sim_partition-1798617476394
              sim_partition-1798617474918 sim_partition-5003478 sim_partition-5014877
              sim_partition-5018138 sim_partition-5035102 sim_partition-6001251
-             sim_partition-6019725 sim_partition-1798631872478)
+             sim_partition-6019725 sim_partition-1798631872478 sim_partition-1798632124070
+             sim_partition-1798640599912 sim_partition-1798632113730 sim_partition-1798632143877
+             sim_partition-1798740888624 sim_partition-1798632123852 sim_partition-1798740886206
+             sim_partition-1798740891696 sim_partition-1798751016845 sim_partition-1798841893407
+             sim_partition-1798841893787)
   string(REPLACE "-" ";" both ${pair})
   list(GET both 0 program)
   list(GET both 1 seed)

@@ -277,29 +277,47 @@ def test_a_follower_that_missed_a_lost_range_gets_its_leaders_batches(here, sour
     producers[1].abort_transaction(60)
 
 
-def test_a_compacted_topic_is_copied_anew_if_tombstones_may_be_gone(here, source):
+@contextlib.contextmanager
+def held_up(here, topic):
+    """Pauses the mirror, or the process of its leader while that waits for an answer."""
+    node = here.cluster.leader(topic)
+    if topic == "frozen":
+        here.cluster.pause(node)
+    else:
+        here.mirror("pause", topic)
+    try:
+        yield
+    finally:
+        if topic == "frozen":
+            here.cluster.resume(node)
+        else:
+            here.mirror("resume", topic)
+
+
+@pytest.mark.parametrize("topic", ["compact", "frozen"])
+def test_a_compacted_topic_is_copied_anew_if_tombstones_may_be_gone(here, source, topic):
     def keys(side):
-        return [(r[1], r[2]) for it in batches(side, "compact") for r in it.records()]
+        return [(r[1], r[2]) for it in batches(side, topic) for r in it.records()]
 
     def has_purged():
-        write(source, "compact", "0", keys=[b"tick"])
+        write(source, topic, "0", keys=[b"tick"])
         return b"gone" not in dict(keys(source))
 
     # Kafka 3.0 measures a tombstone's age by its segment's file, which each compaction renews.
     kept_ms = 0 if moves.SOURCE == "kafka-3.0" else 100
-    source.create("compact", cleanup_policy="compact", delete_retention_ms=kept_ms, segment_ms=100,
+    source.create(topic, cleanup_policy="compact", delete_retention_ms=kept_ms, segment_ms=100,
                   min_cleanable_dirty_ratio=0)
-    write(source, "compact", "1", "1", keys=[b"gone", b"stays"])
-    here.begin("compact")
-    await_copy(here, "compact")
-    here.mirror("pause", "compact")
-    write(source, "compact", None, keys=[b"gone"])
-    until(has_purged, 60, "the end of the tombstone")
-    here.mirror("resume", "compact")
-    until(lambda: offset(here, "compact", LAST) == offset(source, "compact", LAST))
+    write(source, topic, "1", "1", keys=[b"gone", b"stays"])
+    here.begin(topic)
+    await_copy(here, topic)
+    with held_up(here, topic):
+        write(source, topic, "0", keys=[b"tick"])  # a frozen leader takes this answer late
+        write(source, topic, None, keys=[b"gone"])
+        until(has_purged, 60, "the end of the tombstone")
+    until(lambda: offset(here, topic, LAST) == offset(source, topic, LAST))
     assert dict(keys(here)) == {b"stays": b"1", b"tick": b"0"}
-    here.cluster.await_isr("compact", 3)
-    here.run("cluster", "verify", "compact")
+    here.cluster.await_isr(topic, 3)
+    here.run("cluster", "verify", topic)
 
 
 def test_a_topic_that_is_deleted_or_made_anew_at_the_source_stops_and_stays(here, source):

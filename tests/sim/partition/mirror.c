@@ -61,6 +61,8 @@ static void need_serve(struct node *node, struct mirror_need need)
         if (partition_leader_epoch(node->p) == c->epoch)
             c->history.count = (size_t)MIN(history_end(c), log_end_offset(node->p->log));
         COUNT(w, begins, 1);
+    } else if (need.kind == NEED_PURGED) {
+        node_expect(node, partition_mirror_purged(node->p, need.offset), "notes purges");
     } else if (need.kind == NEED_STORED) {
         if (!w->plan.unclean && !w->plan.compacts && w->deleted_offset == 0 && node == leader_of(c))
             fail(w, "%s stops, although its source has all records", node->name);
@@ -109,7 +111,8 @@ static void mirror_take(struct node *node)
 {
     struct partition *p = node->p;
     struct flight *f = &node->mirrors;
-    struct mirror_position at = {f->fetch.fetch_offset, f->fetch.last_fetched_epoch};
+    struct mirror_position at = {f->fetch.fetch_offset, f->fetch.last_fetched_epoch,
+                                 node->w->now_ms - f->sent_ms};
     struct partition_effects fx = {0};
     struct mirror_need need;
     struct batch_header first;
@@ -165,6 +168,7 @@ void mirror_step(struct node *node)
         f->fetch = (struct follower_fetch){.fetch_offset = at.offset,
                                            .last_fetched_epoch = at.last_epoch,
                                            .leader_epoch = partition_leader_epoch(source->p)};
+        f->sent_ms = node->w->now_ms;
         if (!copy_is_too_slow(node, source))
             serve(source, READ_TO_HIGH_WATERMARK, f);
         else if (node == leader_of(node->w->passive))

@@ -84,6 +84,7 @@ enum fate { OPEN, COMMITTED, ABORTED, EITHER };
 /* A Fetch that was answered, and whose answer is on its way. */
 struct flight {
     bool flies;
+    int64_t sent_ms; /* only of a mirror's */
     struct follower_fetch fetch;
     struct fetched answer;
     struct partition_read read;

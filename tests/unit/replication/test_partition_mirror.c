@@ -400,6 +400,102 @@ LOG_TEST(a_stale_copy_with_records_in_its_store_stops)
     partition_free(p);
 }
 
+/* The source answers with two records at `offset`. Its log ends at `end`. */
+static struct mirror_need compacted_source_sends(struct partition *p, int64_t offset, int64_t end,
+                                                 int64_t age_ms)
+{
+    struct buffer batch = batch_of(-1, 0, false, 5000);
+    struct mirror_position at;
+    struct mirror_need need;
+    p->config.log.compact_enabled = true;
+    p->config.log.delete_retention_ms = 1000;
+    batch_set_offset_and_epoch(batch.data, offset, 0);
+    struct fetched answer = {
+        .records = buffer_slice(&batch), .high_watermark = end, .diverging_epoch = -1};
+    assert_true(partition_mirror_position(p, &at));
+    at.age_ms = age_ms;
+    assert_int_equal(
+        partition_mirrored(p, at, &answer, 5000, &need, &(struct partition_effects){0}), ERR_NONE);
+    buffer_deinit(&batch);
+    return need;
+}
+
+static void leader_delete(struct partition *p)
+{
+    assert_int_equal(log_delete(partition_take_log(p)), 0);
+    partition_free(p);
+}
+
+LOG_TEST(a_copy_is_only_as_new_as_the_request_that_was_last_answered)
+{
+    for (int i = 0; i < 4; i++) {
+        bool late = i & 1, caught_up = i & 2;
+        struct partition *p = leader_open(3);
+        assert_int_equal(compacted_source_sends(p, 0, 2, 4000).kind, NEED_NOTHING);
+        assert_int_equal(compacted_source_sends(p, 2, caught_up ? 4 : 6, late ? 1001 : 1000).kind,
+                         NEED_NOTHING);
+        assert_int_equal(compacted_source_sends(p, 8, 10, 0).kind, late ? NEED_ANEW : NEED_NOTHING);
+        leader_delete(p);
+    }
+}
+
+/* A follower may have an older copy, with a value whose tombstone the source has purged. */
+LOG_TEST(a_new_copy_notes_purges_once_before_it_takes_records)
+{
+    for (int gap = 0; gap < 2; gap++) {
+        struct partition *p = leader_open(3);
+        struct mirror_need need = compacted_source_sends(p, 4 * gap, 6, 0);
+        assert_true(need.kind == NEED_PURGED && log_end_offset(p->log) == 0);
+        assert_int_equal(partition_mirror_purged(p, need.offset), ERR_NONE);
+        assert_true(log_purges(p->log).end_offset == 6 && log_purges(p->log).count == 1);
+        assert_int_equal(compacted_source_sends(p, 4 * gap, 30, 0).kind, NEED_NOTHING);
+        assert_int_equal(compacted_source_sends(p, 18, 30, 0).kind, NEED_NOTHING);
+        assert_int_equal(log_end_offset(p->log), 20);
+        leader_delete(p);
+    }
+}
+
+LOG_TEST(a_leader_begins_anew_if_a_crash_has_interrupted_the_cut_of_a_failback)
+{
+    for (int i = 0; i < 3; i++) { /* its cut was finished, it was not, and it is copying again */
+        struct partition *p = leader_open(3);
+        source_sends(p, 0, -1, 0, false);
+        assert_int_equal(purges_store(p, i == 0 ? 0 : 3), ERR_NONE);
+        p->copy.begun = i == 2;
+        lead(p, 3,
+             (struct partition_mirroring){
+                 .writers = WRITERS_SOURCE, .cuts = true, .end_offset = 2, .own_epoch = 1});
+        assert_int_equal(log_end_offset(p->log), 2); /* the source may be lost */
+        assert_int_equal(compacted_source_sends(p, 2, 4, 0).kind,
+                         i == 1 ? NEED_ANEW : NEED_NOTHING);
+        leader_delete(p);
+    }
+}
+
+/* After a failover, both sites have used the offsets below that start for other records. */
+LOG_TEST(a_leader_forgets_the_start_of_its_former_source)
+{
+    struct partition *p = leader_open(3);
+    p->mirror.source_start_offset = 20;
+    lead(p, 3, FOLLOWS);
+    assert_int_equal(partition_mirror_start(p), 20);
+    lead(p, 3, (struct partition_mirroring){.writers = WRITERS_SOURCE, .own_epoch = 2});
+    assert_int_equal(partition_mirror_start(p), 0);
+    partition_free(p);
+}
+
+LOG_TEST(a_log_that_begins_within_a_batch_takes_the_start_of_its_empty_store)
+{
+    struct partition *p = leader_open(3);
+    bool behind;
+    source_sends(p, 0, -1, 0, false);
+    p->tier.start_offset = p->tier.end_offset = 1;
+    p->high_watermark = 2;
+    assert_int_equal(partition_mirror_take_start(p, &behind), ERR_NONE);
+    assert_true(log_start_offset(p->log) == 1 && !behind);
+    partition_free(p);
+}
+
 static bool is_duplicate(struct partition *p, int64_t time_ms, int64_t span_ms)
 {
     struct buffer batch = batch_over(1, 0, false, time_ms, span_ms);

@@ -185,20 +185,21 @@ void topic_stop(struct copied_topic *t, const char *fmt, ...)
     submit(t->mirror->all, COMMAND(change_mirrored, &c));
 }
 
-/* --- An empty log begins at another offset. That syncs files, so another thread does it --- */
+/* --- A new copy notes where it begins, or what is purged. That syncs, so on another thread --- */
 
 struct beginning {
     struct mirrors *ms;
     struct fetcher_key key;
     struct replica *replica; /* with a reference */
-    int64_t offset;
+    struct mirror_need need;
     enum error_code err;
 };
 
 static enum error_code begin_step(void *arg, struct partition *p, struct partition_effects *fx)
 {
     const struct beginning *b = arg;
-    return partition_mirror_begin(p, b->offset, fx);
+    return b->need.kind == NEED_PURGED ? partition_mirror_purged(p, b->need.offset)
+                                       : partition_mirror_begin(p, b->need.offset, fx);
 }
 
 static void begun(void *arg)
@@ -222,14 +223,14 @@ static void begin_run(void *arg)
     net_call(b->ms->thread, begun, b);
 }
 
-static void begin(struct copy *c, int64_t offset) ON(NET)
+static void begin(struct copy *c, const struct mirror_need *need) ON(NET)
 {
     struct mirrors *ms = owner(c);
     struct replica *r = replicas_find(ms->parts.replicas, c->key.topic_id, c->key.index);
     if (r == NULL)
         return;
     struct beginning *b = mem_alloc(sizeof(*b));
-    *b = (struct beginning){.ms = ms, .key = c->key, .replica = r, .offset = offset};
+    *b = (struct beginning){.ms = ms, .key = c->key, .replica = r, .need = *need};
     copy_rest(c, REQUEST_MS);
     replica_mark_truncating(r, true);
     work_queue_run(work_queue_for(ms->parts.net->offload, replica_dir(r)), begin_run, b);
@@ -259,8 +260,8 @@ void copy_serve(struct copy *c, const struct mirror_need *need)
     else if (need->kind == NEED_END)
         copy_note(c, (struct mirror_note){
                          .kind = MIRROR_NOTE_END, .epoch = need->epoch, .offset = need->offset});
-    else if (need->kind == NEED_BEGIN)
-        begin(c, need->offset);
+    else if (need->kind == NEED_BEGIN || need->kind == NEED_PURGED)
+        begin(c, need);
     else if (need->kind == NEED_FORMAT)
         topic_stop(c->topic,
                    "partition %d has damaged records of format 0 or 1 at offset %" PRId64

@@ -59,7 +59,7 @@ struct source_session {
     struct event *timer;
     struct arena arena; /* of the request that is out */
     int64_t number;     /* of that request; 0: none is out */
-    int64_t due_ms;     /* by then the source answers it, so later news is no newer */
+    int64_t sent_ms;    /* of that request */
     int64_t resume_ms;
     int64_t life; /* 1, and one more with each failure */
     bool unsure;  /* it has failed: Metadata must confirm its partitions first */

@@ -21,6 +21,7 @@
 
 struct taking {
     struct mirror_position at;
+    int64_t sent_ms; /* of the request */
     struct fetched answer;
     int64_t stable_offset; /* of the source */
     struct mirror_need need;
@@ -33,7 +34,7 @@ struct out_of_range {
 /* When the source gave the answer that has just arrived. A link may have held it up. */
 static int64_t told_ms(const struct source_session *l)
 {
-    return MIN(clock_monotonic_ms(), l->due_ms);
+    return MIN(clock_monotonic_ms(), l->sent_ms + WAIT_MS);
 }
 
 static void session_say(struct source_session *l, const char *why)
@@ -50,7 +51,9 @@ static void session_say(struct source_session *l, const char *why)
 static enum error_code take_step(void *arg, struct partition *p, struct partition_effects *fx)
 {
     struct taking *t = arg;
-    enum error_code err = partition_mirrored(p, t->at, &t->answer, clock_wall_ms(), &t->need, fx);
+    int64_t wall_ms = clock_wall_ms(); /* first, so that a pause in between adds to the age */
+    t->at.age_ms = clock_monotonic_ms() - t->sent_ms;
+    enum error_code err = partition_mirrored(p, t->at, &t->answer, wall_ms, &t->need, fx);
     if (err == ERR_NONE && t->need.kind == NEED_NOTHING)
         partition_mirror_stable(p, &t->answer, t->stable_offset, &t->need);
     return err;
@@ -111,6 +114,7 @@ static void partition_take(struct source_session *l, struct copy *c,
     ON(NET)
 {
     struct taking t = {.at = c->at,
+                       .sent_ms = l->sent_ms,
                        .stable_offset = r->last_stable_offset,
                        .answer = {.error_code = (enum error_code)r->error_code,
                                   .leader_epoch = c->source_epoch,
@@ -291,7 +295,7 @@ static bool request_send(struct source_session *l, const struct fetcher_request 
                         ? (int32_t)MIN(m->bytes_per_second / RATE_SHARES + 1, ANSWER_BYTES)
                         : ANSWER_BYTES;
     l->number = next->number;
-    l->due_ms = now_ms + WAIT_MS;
+    l->sent_ms = now_ms;
     struct source_request request = {.broker = l->broker,
                                      .connection_id = l->index,
                                      .api_key = API_FETCH,
