@@ -31,6 +31,7 @@
 #include "proto/base/mutant.h"
 #include "proto/records.h"
 #include "replication/log/log_doubt.h"
+#include "replication/log/log_parts.h"
 #include "replication/partition/fetcher.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_purges.h"
@@ -120,6 +121,15 @@ static enum error_code truncate_diverging(struct partition *p, const struct fetc
     return err == ERR_NONE ? purges_after_cut(p, answer, fx) : err;
 }
 
+/* Whether a cut at the leader's watermark leaves no batch that is above the starts of both logs. */
+static bool keeps_no_batch(struct partition *p, const struct fetched *answer)
+{
+    int64_t start = MAX(log_start_offset(p->log), answer->log_start_offset);
+    struct batch_header first;
+    return answer->high_watermark <= start || (log_find_header(p->log, start, &first) > 0 &&
+                                               batch_last_offset(&first) >= answer->high_watermark);
+}
+
 /* Handles ERR_OFFSET_OUT_OF_RANGE, which is never fatal. Either the leader has deleted everything
  * up to the end of this log, or this log is ahead of the leader and there is no epoch to compare.
  * The answer of an old leader may have no offsets. Then nothing changes, and the fetcher backs
@@ -144,7 +154,7 @@ static enum error_code recover_out_of_range(struct partition *p, const struct fe
         return start_over(p, CUT_OUT_OF_RANGE, answer->log_start_offset, fx);
     /* Only deleted records would be left, which no epoch can confirm. Outside the ISR they may be
      * of another history, with producers and open transactions that the leader never had. */
-    if (answer->high_watermark == answer->log_start_offset &&
+    if (keeps_no_batch(p, answer) &&
         !partition_node_in(p->state.isr, p->state.isr_count, p->node_id))
         return start_over(p, CUT_OUT_OF_RANGE, answer->log_start_offset, fx);
     enum error_code err = truncate_to(p, CUT_OUT_OF_RANGE, answer->high_watermark, now_ms, fx);

@@ -406,6 +406,15 @@ LOG_TEST(a_follower_keeps_no_transaction_of_a_history_that_the_leader_cannot_con
     pair_close(pair);
 }
 
+LOG_TEST(nor_the_start_of_such_a_history_if_the_cut_takes_all_its_batches)
+{
+    struct pair pair = follower_gets(6, (struct fetched){.error_code = ERR_OFFSET_OUT_OF_RANGE,
+                                                         .high_watermark = 7,
+                                                         .diverging_epoch = -1});
+    assert_int_equal(log_end_offset(pair.follower->log), 0);
+    pair_close(pair);
+}
+
 /* It may lead next, and a replica that returns then has to begin anew. */
 LOG_TEST(a_new_follower_learns_the_purges_of_an_emptied_leader_before_it_tells_a_position)
 {
