@@ -318,8 +318,9 @@ static enum error_code fill(struct partition *p, int64_t end_offset, int64_t wal
     int64_t markers = MIN(open_count(p), end_offset - offset);
     LOG_WARN("a mirror leaves out records", "topic=%s partition=%d from=%lld to=%lld aborted=%lld",
              p->topic, p->index, (long long)offset, (long long)end_offset, (long long)markers);
-    /* Their time is that of the records before, so that they do not delay retention. */
-    int64_t time_ms = MIN(p->mirror.current_ms, wall_ms);
+    /* Their time is that of the records before. So they do not delay retention, and two leaders
+     * that fill the same range make the same batches. */
+    int64_t time_ms = MIN(mirror_newest_ms(p), wall_ms);
     for (int64_t to; offset < end_offset - markers; offset = to) {
         to = MIN(end_offset - markers, offset + INT32_MAX);
         filler_build(&batches, offset, to, epoch, time_ms);

@@ -141,6 +141,8 @@ bool mirror_is_other_producer(struct partition *p, const struct batch_header *h,
 /* Forgets open transactions whose records are all deleted. A source that never had them does not
  * end them. */
 void mirror_forget_deleted(struct partition *p);
+/* The largest timestamp of the last segment that has one, or else of the store; 0: none. */
+int64_t mirror_newest_ms(const struct partition *p);
 /* Whether it is a batch of rule 3. */
 bool mirror_is_filler(const struct batch_header *h);
 bool mirror_is_gap_marker(const struct batch_header *h);

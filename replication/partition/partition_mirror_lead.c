@@ -235,7 +235,7 @@ static enum error_code cut_as_needed(struct partition *p, struct partition_effec
 
 /* --- A new leader --- */
 
-static int64_t newest_ms(const struct partition *p)
+int64_t mirror_newest_ms(const struct partition *p)
 {
     struct log_segments all = log_segments_from(p->log, 0);
     for (size_t i = all.count; i > 0; i--)
@@ -274,7 +274,7 @@ enum error_code mirror_before_leading(struct partition *p, struct partition_effe
     p->mirror.purged_offset = log_size_bytes(p->log) == 0 ? log_purges(p->log).end_offset : 0;
     p->mirror.own_offset = promoted ? own_offset(p) : -1;
     if (mirrored && p->mirror.current_ms == 0)
-        p->mirror.current_ms = MIN(newest_ms(p), p->state.mirror.wall_ms);
+        p->mirror.current_ms = MIN(mirror_newest_ms(p), p->state.mirror.wall_ms);
     return ERR_NONE;
 }
 

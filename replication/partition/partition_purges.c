@@ -131,3 +131,11 @@ enum error_code purges_after_cut(struct partition *p, const struct fetched *answ
         return ERR_NONE;
     return begin_empty(p, answer, purged, fx);
 }
+
+/* The leader's count comes with its first records. One that is known must stay, or the copy would
+ * begin anew again and again. */
+void purges_after_tail(struct partition *p)
+{
+    if (!is_copy_of_leader(p))
+        p->copy = (struct partition_copy){true, p->state.leader_epoch, -1};
+}

@@ -168,6 +168,8 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_partition 1798841893407        a follower is cut below its purges, and joins the ISR
 #   sim_partition 1798841893787        a leader follows again, and has heard of a later start before
 #   sim_partition 1798942402730        an unclean leader's watermark is in a follower's first batch
+#   sim_partition 1798942415246        a follower with an unfinished copy takes only the tail
+#   sim_partition 1798942413599        two leaders fill a range, and only the store has the second's
 #   sim_partition 1798632123852        only one replica has deleted records when the tier begins
 #   sim_partition 1798740886206        a replica has purged a tombstone in the middle of a batch
 #   sim_partition 1798740891696        a crash interrupts retention after the tier was switched off
@@ -191,7 +193,8 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_partition-1798640599912 sim_partition-1798632113730 sim_partition-1798632143877
              sim_partition-1798740888624 sim_partition-1798632123852 sim_partition-1798740886206
              sim_partition-1798740891696 sim_partition-1798751016845 sim_partition-1798841893407
-             sim_partition-1798841893787 sim_partition-1798942402730)
+             sim_partition-1798841893787 sim_partition-1798942402730
+             sim_partition-1798942415246 sim_partition-1798942413599)
   string(REPLACE "-" ";" both ${pair})
   list(GET both 0 program)
   list(GET both 1 seed)

@@ -260,8 +260,7 @@ LOG_TEST(a_follower_compares_the_lost_range_also_below_its_watermark)
     s.mirror.lost_end_offset = 12;
     s.mirror.wall_ms = -1;
     assert_int_equal(partition_apply(pair.follower, &s, 1, &(struct partition_effects){0}), 0);
-    pair.leader->mirror.current_ms = 1;
-    pair.follower->mirror.current_ms = 0;
+    log_segments_from(pair.follower->log, 0).items[0]->max_timestamp = 0; /* its filler's time */
     lose(pair.leader, 6, 12);
     FOR_EACH (p, ((struct partition *[]){pair.leader, pair.follower}), 2) {
         assert_int_equal(source_offers(*p, 0).kind, NEED_NOTHING);
@@ -485,4 +484,17 @@ LOG_TEST(a_follower_that_is_cut_below_its_purges_begins_anew_at_once)
         assert_int_equal(log_end_offset(pair.follower->log), purged ? 0 : 8);
         pair_close(pair);
     }
+}
+
+LOG_TEST(a_tail_counts_as_a_copy_of_the_leader_and_keeps_the_count_that_is_known)
+{
+    struct pair pair = pair_open(0, 0, 0);
+    struct partition_effects fx = {0};
+    assert_int_equal(partition_apply(pair.follower, &pair.leader->state, 1, &fx), ERR_NONE);
+    for (int known = -1; known < 1; known++) {
+        purges_after_tail(pair.follower);
+        assert_true(pair.follower->copy.begun && pair.follower->copy.purges == known);
+        pair.follower->copy.purges = 0;
+    }
+    pair_close(pair);
 }
