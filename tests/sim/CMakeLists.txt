@@ -239,7 +239,7 @@ finds_mutants(sim_flush 210-1 211-10 212-2 213-199)
 finds_mutants(sim_files 41-53 43-53 50-61 56-151 97-133)
 finds_mutants(sim_txn 12-2 19-532 39-1 44-1 60-6 61-8 70-74)
 finds_mutants(sim_partition 80-4 81-174 82-1378 83-234 84-44 100-4 101-2 102-5 103-2 104-6 105-5
-              106-198 107-8 108-38 109-2 110-24 140-1 141-1 142-1 143-1 144-122 145-12 146-12 147-12
+              106-198 107-8 108-155 109-2 110-24 140-1 141-1 142-1 143-1 144-122 145-12 146-12 147-12
               148-1 149-65 170-7 171-45038)
 # Few plans can find these, so the search leaves out the other seeds.
 set_tests_properties(sim_finds_mutant_81 sim_finds_mutant_82 sim_finds_mutant_83
