@@ -242,7 +242,7 @@ static int count_file(const char *path, const struct stat64 *st, int kind, struc
     struct file *file = disk_file(disk_at(path), st);
     file->allocated_bytes = file->dirty_pages = file->opens = file->kept_bytes = 0;
     file->is_removed = false;
-    return kind == FTW_F ? disk_grow(file, st->st_size) : 0;
+    return kind == FTW_F ? disk_grow(file, MAX(st->st_size, file->reserved_bytes)) : 0;
 }
 
 /* For the driver, after it has changed the files of a disk whose host is off. */

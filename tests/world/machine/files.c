@@ -163,8 +163,10 @@ int ftruncate64(int fd, off64_t size)
     struct file *file = file_to_change(fd, &st);
     if (file == NULL)
         return REAL(ftruncate64)(fd, size);
-    if (size <= st.st_size)
+    if (size <= st.st_size) {
+        file->reserved_bytes = 0;
         disk_shrink(file, size);
+    }
     return resize(file, fd, st.st_size, size);
 }
 ALSO_NAMED(ftruncate, ftruncate64);
@@ -187,6 +189,8 @@ int fallocate64(int fd, int mode, off64_t position, off64_t size)
     if ((mode & ~FALLOC_FL_KEEP_SIZE) != 0)
         return (int)with_errno(-EOPNOTSUPP);
     int rc = grow(file, position + size);
+    if (rc == 0 && mode == FALLOC_FL_KEEP_SIZE)
+        file->reserved_bytes = MAX(file->reserved_bytes, position + size);
     if (rc != 0 || mode == FALLOC_FL_KEEP_SIZE || position + size <= st.st_size)
         return (int)with_errno(rc);
     return resize(file, fd, st.st_size, position + size);

@@ -92,6 +92,7 @@ struct file {
     int host, disk, more_names;
     bool is_removed;
     int64_t allocated_bytes, modified_ns, cached_at_ns, dirty_pages, last_dirty_page;
+    int64_t reserved_bytes;    /* by fallocate(); a power cut keeps them, also beyond the size */
     int64_t write_backs;       /* of its disk, when dirty_pages was last right */
     int64_t opens, kept_bytes; /* a file without a name keeps these until its last close */
     uint64_t cold[COLD_WORDS]; /* a bit for each block that is not in the page cache */
