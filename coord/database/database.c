@@ -185,7 +185,7 @@ int database_open(const char *path, void (*disk_full)(void *arg), void *arg, str
         sqlite3_exec(s->db, settings, NULL, NULL, NULL) != SQLITE_OK ||
         sqlite3_exec(s->db, database_schema, NULL, NULL, NULL) != SQLITE_OK) {
         LOG_ERROR("cannot make the metadata database", "path=%s error=\"%s\"", path,
-                  sqlite3_errmsg(s->db));
+                  database_lacks_room(s) ? strerror(ENOSPC) : sqlite3_errmsg(s->db));
         database_close(s);
         return -EIO;
     }

@@ -81,3 +81,19 @@ def test_a_node_starts_on_a_disk_that_became_full_while_it_was_down(cluster):
     cluster.start_only(1)
     until(lambda: "reserve=" in cluster.log(1), 10, "a line about the full disk")
     until(lambda: cluster.log(1).count("node: started") == 2, 10, "its start")
+
+
+def test_a_node_that_has_no_room_to_start_names_the_cause(cluster):
+    cluster.stop(1)
+    (cluster.data(1) / ".millrace-reserve").unlink()
+    for pages in range(8):  # each of SQLite's files can be the one that does not fit
+        for file in (cluster.data(1) / "quorum").glob("metadata.db*"):
+            file.unlink()
+        cluster.fill(1)
+        cluster.disk(1).capacity_bytes += pages * 4096
+        cluster.start_only(1)
+        until(lambda: not cluster.pid(1), 10, "its end")
+        last = cluster.log(1).splitlines()[-1]
+        assert "No space left on device" in last or "disk is full" in last
+    cluster.fill(1, False)
+    cluster.start(1)
