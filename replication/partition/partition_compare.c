@@ -84,7 +84,10 @@ bool partition_compare_position(const struct partition *p, int64_t *fetch_offset
         return true;
     }
     *fetch_offset = offset;
-    *last_fetched_epoch = offset > log_start_offset(p->log) ? log_epoch_at(p->log, offset - 1) : -1;
+    /* A log that has copied a gap of compaction begins the next epoch at the start of that gap. So
+     * equal logs may differ in where an earlier epoch ends, and step 1 has confirmed the last. */
+    int32_t epoch = p->config.log.compact_enabled ? latest : log_epoch_at(p->log, offset - 1);
+    *last_fetched_epoch = offset > log_start_offset(p->log) ? epoch : -1;
     return true;
 }
 

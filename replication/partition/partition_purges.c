@@ -87,7 +87,10 @@ static enum error_code begin_empty(struct partition *p, const struct fetched *an
 {
     int64_t end = log_end_offset(p->log);
     struct cut cut = {CUT_LEADER_PURGED, .empties = true, .start_offset = answer->log_start_offset};
-    if (log_start_offset(p->log) >= end && end <= answer->log_start_offset)
+    /* Of records that only the store has, nothing but an open transaction can be stale here. */
+    bool stored =
+        end <= p->tier.end_offset && producers_first_open(log_producers(p->log)) == INT64_MAX;
+    if (log_start_offset(p->log) >= end && (end <= answer->log_start_offset || stored))
         return ERR_NONE;
     if (cut_refusal(p, &cut) == NULL)
         LOG_WARN("copying the log anew, because tombstones or markers that it lacks are gone",
@@ -130,12 +133,4 @@ enum error_code purges_after_cut(struct partition *p, const struct fetched *answ
         partition_node_in(p->state.isr, p->state.isr_count, p->node_id))
         return ERR_NONE;
     return begin_empty(p, answer, purged, fx);
-}
-
-/* The leader's count comes with its first records. One that is known must stay, or the copy would
- * begin anew again and again. */
-void purges_after_tail(struct partition *p)
-{
-    if (!is_copy_of_leader(p))
-        p->copy = (struct partition_copy){true, p->state.leader_epoch, -1};
 }

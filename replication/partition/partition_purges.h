@@ -41,8 +41,6 @@ enum error_code purges_follow(struct partition *p, const struct fetched *answer,
  * follower might be in the ISR by then. */
 enum error_code purges_after_cut(struct partition *p, const struct fetched *answer,
                                  struct partition_effects *fx) MUST_CHECK;
-/* A follower that has just begun at its leader's tail has a copy of that leader. */
-void purges_after_tail(struct partition *p);
 /* Stores another offset, and waits for the disk. */
 enum error_code purges_store(struct partition *p, int64_t end_offset) MUST_CHECK;
 /* For partition.c. After an unclean election, the log may be a copy that was not finished. */

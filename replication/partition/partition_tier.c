@@ -8,7 +8,6 @@
 #include "replication/log/log_purges.h"
 #include "replication/log/log_tail.h"
 #include "replication/partition/partition_internal.h"
-#include "replication/partition/partition_purges.h"
 
 bool partition_tier_has_records(const struct partition *p)
 {
@@ -232,8 +231,5 @@ enum error_code tier_follow_tail(struct partition *p, const struct fetched *answ
              (long long)log_end_offset(p->log), (long long)offset);
     struct cut cut = {CUT_TIER_TAIL, .empties = true, .start_offset = offset,
                       .producers = answer->records, .wall_ms = now_ms};
-    enum error_code err = partition_cut(p, &cut, fx);
-    if (err == ERR_NONE)
-        purges_after_tail(p);
-    return err;
+    return partition_cut(p, &cut, fx);
 }

@@ -486,15 +486,39 @@ LOG_TEST(a_follower_that_is_cut_below_its_purges_begins_anew_at_once)
     }
 }
 
-LOG_TEST(a_tail_counts_as_a_copy_of_the_leader_and_keeps_the_count_that_is_known)
+LOG_TEST(a_follower_whose_records_are_all_in_the_store_begins_anew_only_for_an_open_transaction)
+{
+    for (int open = 0; open < 2; open++) {
+        struct pair pair = pair_open(0, 0, 0);
+        struct partition_effects fx = {0};
+        source_sends(pair.follower, 0, 1, 0, open);
+        pair.follower->high_watermark = 2;
+        assert_int_equal(log_raise_start(pair.follower->log, 2), ERR_NONE);
+        lead(pair.leader, 1, (struct partition_mirroring){0});
+        assert_int_equal(partition_apply(pair.follower, &pair.leader->state, 1, &fx), ERR_NONE);
+        pair.follower->tier.end_offset = 2;
+        struct fetched answer = {.leader_epoch = partition_leader_epoch(pair.leader),
+                                 .records = SLICE("batch"),
+                                 .high_watermark = 20};
+        assert_int_equal(purges_follow(pair.follower, &answer, (struct log_purges){20, 1}, &fx), 0);
+        assert_int_equal(log_end_offset(pair.follower->log), open ? 0 : 2);
+        pair_close(pair);
+    }
+}
+
+/* The leader has copied the gap from 2 to 4, so its first epoch ends earlier. */
+LOG_TEST(a_gap_at_the_end_of_an_epoch_is_no_other_history)
 {
     struct pair pair = pair_open(0, 0, 0);
-    struct partition_effects fx = {0};
-    assert_int_equal(partition_apply(pair.follower, &pair.leader->state, 1, &fx), ERR_NONE);
-    for (int known = -1; known < 1; known++) {
-        purges_after_tail(pair.follower);
-        assert_true(pair.follower->copy.begun && pair.follower->copy.purges == known);
-        pair.follower->copy.purges = 0;
+    for (int offset = 0; offset < 8; offset += 2) {
+        copy_batch(pair.follower, batch_of(-1, 0, false, 1), offset, offset / 4);
+        if (offset != 2)
+            copy_batch(pair.leader, batch_of(-1, 0, false, 1), offset, offset / 4);
     }
+    pair.follower->high_watermark = 5;
+    pair.follower->config.log.compact_enabled = true;
+    lead(pair.leader, 3, FOLLOWS);
+    assert_int_equal(follower_follows(pair, 3), ERR_NONE);
+    assert_int_equal(log_truncations(pair.follower->log), 0);
     pair_close(pair);
 }
