@@ -30,7 +30,7 @@
  *    A follower does not always know that, for example after a crash, and then lacks those values.
  * 4. The partition is a mirror's copy, and its source has another history: after a failover
  *    (MIRROR_END), after a loss there (SOURCE_LOST), or where it deleted records before they were
- *    copied (LOST_RANGE, OTHER_BATCH). Or a compacted copy has to be made again (SOURCE_PURGED,
+ *    copied (LOST_RANGE, OTHER_BATCH). Or a copy has to be made again (SOURCE_PURGED,
  *    COMPACTED). Only the leader makes the SOURCE_* cuts. Its followers, also eligible ones, then
  *    cut as in 1 to 3. What the cluster has written since a promotion never goes for these reasons
  *    while it is promoted. It goes with MIRROR_END once the topic follows the other site again.

@@ -440,7 +440,8 @@ enum error_code partition_mirrored(struct partition *p, struct mirror_position a
 
 /* A promoted leader ends the transactions that it knows. So if the source has none open, and this
  * log has all of its markers, it will never end one from before the failback. Rule 6 ends
- * it if the source has deleted its records. If they are compacted away, the copy begins anew.
+ * it if the source has deleted its records. If they are compacted away, or the source has put its
+ * marker into a lost range, the copy begins anew.
  * If a new copy has it open as well, it hangs at the source, where an operator has to abort it. */
 void partition_mirror_stable(struct partition *p, const struct fetched *answer,
                              int64_t stable_offset, struct mirror_need *need)
@@ -453,6 +454,9 @@ void partition_mirror_stable(struct partition *p, const struct fetched *answer,
     /* The last stable offset is not below the start, also if a transaction is open there. */
     if (stable_offset <= source_start && stable_offset != answer->high_watermark)
         return;
+    /* Without compaction, that is not worth records that only this site has, or a stop. */
+    bool may_begin = p->config.log.compact_enabled ||
+                     (log_start_offset(p->log) >= source_start && partition_fixed_end(p) == 0);
     FOR_EACH (txn, ps->txns.items, (ptrdiff_t)ps->txns.count) {
         int64_t last = log_producer_last_offset(p->log, txn->producer_id);
         /* One whose records are about to be deleted here is forgotten then. */
@@ -462,8 +466,7 @@ void partition_mirror_stable(struct partition *p, const struct fetched *answer,
             return;
         }
         if (txn->last_offset < 0 && last < p->state.mirror.end_offset && stays &&
-            txn->first_offset < stable_offset && p->config.log.compact_enabled &&
-            !p->mirror.all_copied) {
+            txn->first_offset < stable_offset && may_begin && !p->mirror.all_copied) {
             need_cut(p, NEED_ANEW, answer->high_watermark, source_start, need);
             return;
         }

@@ -168,9 +168,13 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_partition 1798841893407        a follower is cut below its purges, and joins the ISR
 #   sim_partition 1798841893787        a leader follows again, and has heard of a later start before
 #   sim_partition 1798942402730        an unclean leader's watermark is in a follower's first batch
-#   sim_partition 1798942415246        a follower with an unfinished copy takes only the tail
+#   sim_partition 1798942415246,       all records of a follower's unfinished copy are in the store
+#                 1799242837752
 #   sim_partition 1798942413599        two leaders fill a range, and only the store has the second's
-#   sim_partition 1798632123852        only one replica has deleted records when the tier begins
+#   sim_partition 1799342972513        a failback keeps what the other site has replaced by markers
+#   sim_partition 1799443086864        a follower compares just after a gap that its leader copied
+#   sim_partition 1798632123852,       only one replica has deleted records when the tier begins
+#                 1799242839047
 #   sim_partition 1798740886206        a replica has purged a tombstone in the middle of a batch
 #   sim_partition 1798740891696        a crash interrupts retention after the tier was switched off
 #   sim_flush 1798547838054            a full disk tears the journal's header
@@ -194,7 +198,8 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_partition-1798740888624 sim_partition-1798632123852 sim_partition-1798740886206
              sim_partition-1798740891696 sim_partition-1798751016845 sim_partition-1798841893407
              sim_partition-1798841893787 sim_partition-1798942402730
-             sim_partition-1798942415246 sim_partition-1798942413599)
+             sim_partition-1798942415246 sim_partition-1798942413599 sim_partition-1799242837752
+             sim_partition-1799242839047 sim_partition-1799342972513 sim_partition-1799443086864)
   string(REPLACE "-" ";" both ${pair})
   list(GET both 0 program)
   list(GET both 1 seed)
@@ -239,8 +244,8 @@ finds_mutants(sim_flush 210-1 211-10 212-2 213-199)
 finds_mutants(sim_files 41-53 43-53 50-61 56-151 97-133)
 finds_mutants(sim_txn 12-2 19-532 39-1 44-1 60-6 61-8 70-74)
 finds_mutants(sim_partition 80-4 81-174 82-1378 83-234 84-44 100-4 101-2 102-5 103-2 104-6 105-5
-              106-198 107-8 108-155 109-2 110-24 140-1 141-1 142-1 143-1 144-122 145-12 146-12 147-12
-              148-1 149-65 170-7 171-45038)
+              106-198 107-8 108-155 109-2 110-24 140-1 141-1 142-1 143-1 144-122 145-12 146-12
+              147-12 148-1 149-65 170-7 171-45038)
 # Few plans can find these, so the search leaves out the other seeds.
 set_tests_properties(sim_finds_mutant_81 sim_finds_mutant_82 sim_finds_mutant_83
                      PROPERTIES ENVIRONMENT "SIM_PLAN=*heeds_isr=0*00")

@@ -132,6 +132,17 @@ static struct entry missing_entry(struct node *node, int64_t offset,
     return e;
 }
 
+/* A DeleteRecords that only this leader has carried out may have come before the uploads. */
+static void hole_forget(struct node *node)
+{
+    struct cluster *c = node->c;
+    int64_t start = log_start_offset(node->p->log);
+    if (!partition_tier_has_records(node->p) || start > c->w->deleted_offset)
+        return;
+    for (int64_t at = head_of(c).end_offset; at > 0 && at < MIN(start, history_end(c)); at++)
+        c->history.items[at] = UNKNOWN_ENTRY;
+}
+
 void history_learn(struct node *node)
 {
     struct cluster *c = node->c;
@@ -140,6 +151,7 @@ void history_learn(struct node *node)
     struct record r;
     if (node->p->role != PARTITION_LEADER || partition_leader_epoch(node->p) != c->epoch)
         return;
+    hole_forget(node);
     while (history_end(c) < node->p->high_watermark && batch_at(node, history_end(c), &bytes, &h) &&
            batch_next_offset(&h) <= node->p->high_watermark) {
         struct record_iter it = records_of(buffer_slice(&bytes));

@@ -196,6 +196,23 @@ LOG_TEST(a_reopened_transaction_whose_records_the_source_lacks_makes_the_copy_be
     partition_free(p);
 }
 
+/* The source had ended it by a marker in a lost range, where this log has records. */
+LOG_TEST(so_it_does_without_compaction_unless_the_source_lacks_older_records)
+{
+    struct partition *p = leader_open(3);
+    for (int offset = 0; offset < 6; offset += 2)
+        source_sends(p, offset, offset == 2 ? 1 : -1, 0, offset == 2);
+    lead(p, 3, FAILS_BACK);
+    for (int start = 0; start < 2; start++) {
+        struct fetched answer = {
+            .high_watermark = 6, .log_start_offset = start, .diverging_epoch = -1};
+        struct mirror_need need = {0};
+        partition_mirror_stable(p, &answer, 6, &need);
+        assert_int_equal(need.kind, start == 0 ? NEED_ANEW : NEED_NOTHING);
+    }
+    partition_free(p);
+}
+
 /* After the failback, an unclean election at the source has brought back more of our records. */
 LOG_TEST(what_is_copied_after_a_failback_is_not_cut_again)
 {
