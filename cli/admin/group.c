@@ -4,8 +4,6 @@
 #include "proto/base/clock.h"
 #include "proto/client/streams_view.h"
 
-#define SETTLE_MS 10000 /* how long a coordinator may take to load the group */
-
 struct group_part *group_part(struct group *g, struct slice topic, int32_t partition)
 {
     size_t from = 0, to = g->parts.count;
@@ -209,7 +207,7 @@ int group_add_others(struct cluster *c, struct group *g)
 
 int group_look(struct cluster *c, struct slice id, struct group *out)
 {
-    int64_t deadline_ms = clock_monotonic_ms() + SETTLE_MS;
+    int64_t deadline_ms = clock_monotonic_ms() + GROUP_SETTLE_MS;
     struct channel *channel;
     int status;
     *out = (struct group){.id = id, .coordinator = -1};

@@ -25,9 +25,13 @@ static int list_node(struct cluster *c, int32_t node, const char *text, struct t
     struct list_groups_request in = {0};
     struct list_groups_response out;
     struct channel *channel;
+    int64_t deadline_ms = clock_monotonic_ms() + GROUP_SETTLE_MS;
     int status = cluster_connect(c, node, &channel);
-    if (status == STATUS_DONE)
+    if (status != STATUS_DONE)
+        return status;
+    do
         status = cluster_ask(c, channel, API_LIST_GROUPS, INT16_MAX, &in, &out);
+    while (status == STATUS_DONE && cluster_again(out.error_code, deadline_ms));
     if (status == STATUS_DONE && out.error_code != ERR_NONE)
         status = say_refused(out.error_code, SLICE_NULL, "groups of broker %d", node);
     if (status != STATUS_DONE)

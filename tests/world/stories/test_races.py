@@ -1,9 +1,12 @@
-"""Clients ask different brokers for the same change at the same moment."""
+"""Clients ask for something at the moment at which it changes."""
+import time
 from concurrent.futures import ThreadPoolExecutor
 
-from raw import api
+from commands import run_at
+from millrace_cluster import until
+from raw import api, groups
 
-UNKNOWN_TOPIC_OR_PARTITION = 3
+UNKNOWN_TOPIC_OR_PARTITION, COORDINATOR_LOAD_IN_PROGRESS = 3, 14
 
 
 def test_who_deletes_a_topic_second_hears_that_its_name_is_unknown(cluster):
@@ -16,3 +19,23 @@ def test_who_deletes_a_topic_second_hears_that_its_name_is_unknown(cluster):
     with ThreadPoolExecutor() as pool:
         errors = sorted(pool.map(delete, cluster.ids()))
     assert errors == [0, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_OR_PARTITION]
+
+
+def test_group_list_waits_for_a_broker_that_is_taking_groups_over(make_cluster):
+    """Broker 1 returns, and answers for its groups only when broker 4 knows of that."""
+    cluster = make_cluster(3)
+    cluster.run("add")
+    cluster.stop(1)
+    cluster.pause(4)
+    cluster.start_only(1)
+
+    def is_taking_over():
+        with cluster.connect(1) as conn:
+            return groups.list_groups(conn)[0] == COORDINATOR_LOAD_IN_PROGRESS
+    until(is_taking_over, 10)
+    with ThreadPoolExecutor() as pool:
+        listing = pool.submit(run_at, cluster.address(1), "group", "list")
+        time.sleep(0.2)
+        cluster.resume(4)
+        done = listing.result()
+    assert done.returncode == 0, done.stderr
