@@ -82,6 +82,15 @@ static bool is_copy_of_leader(const struct partition *p)
     return p->copy.begun && p->copy.leader_epoch == p->state.leader_epoch;
 }
 
+/* A member of the ISR may, and a copy of this leader may be joining it. An eligible replica can
+ * have a copy from before the leader began anew, but has then noted other purges. */
+static bool may_lead_with_this_copy(const struct partition *p, struct log_purges purges)
+{
+    return partition_node_in(p->state.isr, p->state.isr_count, p->node_id) ||
+           is_copy_of_leader(p) ||
+           (p->state.eligible && log_purges(p->log).end_offset == purges.end_offset);
+}
+
 static enum error_code begin_empty(struct partition *p, const struct fetched *answer,
                                    int64_t purged, struct partition_effects *fx)
 {
@@ -108,15 +117,13 @@ enum error_code purges_follow(struct partition *p, const struct fetched *answer,
     if (!purges_begin_copy(p, answer, purges))
         return ERR_NONE;
     enum error_code err = ERR_NONE;
-    bool of_this_leader = is_copy_of_leader(p);
+    bool may_lead = may_lead_with_this_copy(p, purges);
     p->copy.begun = false;
     /* A mirror counts records as purged before it has them, and a copy keeps the count of a leader
-     * that an unclean election has replaced. A member of the ISR lacks none of those that count.
-     * The watermark proves that it is still one, because its metadata may be old. Nor does a copy
-     * of this leader that has reached the watermark, and so may be joining the ISR. */
-    bool current =
-        end >= answer->high_watermark && (end >= purges.end_offset || is_or_was_mirrored(p)) &&
-        (of_this_leader || partition_node_in(p->state.isr, p->state.isr_count, p->node_id));
+     * that an unclean election has replaced. A replica that may lead lacks none of those that
+     * count. The watermark proves that it still may, because its metadata may be old. */
+    bool current = may_lead && end >= answer->high_watermark &&
+                   (end >= purges.end_offset || is_or_was_mirrored(p));
     if (!current)
         err = begin_empty(p, answer, purged, fx);
     if (err == ERR_NONE && !MUTANT(MUTANT_PURGES_NOT_INHERITED))

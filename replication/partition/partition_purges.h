@@ -17,7 +17,8 @@
  *    (partition_compare.h). Otherwise a stale follower would join the ISR with its first position,
  *    because the watermark of a new copy is low.
  *
- * Only committed records are purged. So rule 1 never empties a member of the ISR.
+ * Only committed records are purged. So rule 1 never empties a member of the ISR, and an eligible
+ * replica only if a mirror's leader has begun anew.
  *
  * Lock: the partition's.
  */

@@ -354,6 +354,27 @@ LOG_TEST(a_copy_of_the_present_leader_that_has_reached_the_watermark_goes_on_aft
     }
 }
 
+/* It has restarted during a first copy, and can be elected with whatever it has. */
+LOG_TEST(an_eligible_follower_of_a_mirror_keeps_a_copy_that_began_after_the_leaders_purges)
+{
+    enum { KEEPS, NOT_ELIGIBLE, BEHIND, OLDER_COPY, HALF_CUT, CASES };
+    for (int i = 0; i < CASES; i++) {
+        struct pair pair = pair_open(10, 8, 8);
+        struct partition_effects fx = {0};
+        lead(pair.leader, 1, FOLLOWS);
+        pair.leader->state.eligible = i != NOT_ELIGIBLE;
+        assert_int_equal(partition_apply(pair.follower, &pair.leader->state, 1, &fx), ERR_NONE);
+        int64_t noted = i == OLDER_COPY ? 0 : i == HALF_CUT ? 21 : 20;
+        assert_int_equal(purges_store(pair.follower, noted), ERR_NONE);
+        struct fetched answer = {.leader_epoch = partition_leader_epoch(pair.leader),
+                                 .records = SLICE("batch"),
+                                 .high_watermark = i == BEHIND ? 10 : 8};
+        assert_int_equal(purges_follow(pair.follower, &answer, (struct log_purges){20, 1}, &fx), 0);
+        assert_int_equal(log_end_offset(pair.follower->log), i == KEEPS ? 8 : 0);
+        pair_close(pair);
+    }
+}
+
 LOG_TEST(a_stale_follower_empties_its_log_before_it_tells_a_position)
 {
     struct pair pair = pair_open(10, 8, 0);
