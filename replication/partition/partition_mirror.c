@@ -508,8 +508,8 @@ int64_t partition_mirror_committed(const struct partition *p)
 {
     int64_t offset = p->high_watermark;
     bool jumped = offset <= log_start_offset(p->log);
-    /* A follower may copy a compacted log anew: after a cut, or just as it joins the ISR. */
-    bool unproved = p->config.log.compact_enabled;
+    /* A follower may copy such a log anew: after a cut, or just as it joins the ISR. */
+    bool unproved = p->config.log.compact_enabled || log_purges(p->log).end_offset > 0;
     /* Any new leader goes on at the store's end at least, which is 0 without a store. */
     if (!copies(p) || !(jumped || unproved) || offset <= p->tier.end_offset)
         return offset;

@@ -316,6 +316,20 @@ LOG_TEST(a_promotion_waits_for_a_follower_that_the_cut_may_have_emptied)
     partition_free(p);
 }
 
+LOG_TEST(a_promotion_also_waits_for_a_follower_of_an_uncompacted_log_that_began_anew)
+{
+    struct partition *p = leader_open(2);
+    for (int offset = 0; offset < 6; offset += 2)
+        source_sends(p, offset, -1, 0, false);
+    p->high_watermark = 6;
+    assert_int_equal(purges_store(p, 20), ERR_NONE);
+    follower_reaches(p, 2, 6);
+    assert_int_equal(partition_mirror_committed(p), 6);
+    follower_reaches(p, 2, 0);
+    assert_int_equal(partition_mirror_committed(p), -1);
+    partition_free(p);
+}
+
 LOG_TEST(a_failback_below_the_start_of_an_empty_store_keeps_no_record)
 {
     struct partition *p = leader_open(3);
