@@ -35,6 +35,7 @@ SETTINGS |= {f"group.{kind}.{key}": value for kind in ("share", "streams") for k
     ("min.session.timeout.ms", 500), ("session.timeout.ms", 1000),
     ("min.heartbeat.interval.ms", 100), ("heartbeat.interval.ms", 300))}
 COORDINATOR_NOT_AVAILABLE = 15
+REBOOTSTRAP_REQUIRED = 129
 PR_SET_CHILD_SUBREAPER = 36  # of prctl(2)
 
 
@@ -127,14 +128,17 @@ class Load:
             response = decode(name, version, answer.data[answer.position:])
             visitor.learn(name, values, response)
             self.answers += 1
-            if may_be_late(name, response):
+            if is_sent_away(name, response):
                 may_end = silent = True
         return not silent
 
 
-def may_be_late(name, response):
-    """Visitors may name the same producer or member. The node refuses the one with the older
-    connection, and closes that. Without partitions, a commit has no place for the error."""
+def is_sent_away(name, response):
+    """Returns whether the node may close the connection after this response. It does so if a
+    visitor wanted another cluster. And of two visitors who name the same producer or member, it
+    refuses the one with the older connection. A commit without partitions cannot say that."""
+    if name == "ApiVersions":
+        return response["error_code"] == REBOOTSTRAP_REQUIRED
     if name == "EndTxn":
         return response["error_code"] == COORDINATOR_NOT_AVAILABLE
     if name not in ("OffsetCommit", "TxnOffsetCommit"):
