@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.20)
-project(millrace VERSION 0.3.0 LANGUAGES C)
+project(millrace VERSION 0.4.0 LANGUAGES C)
 include(GNUInstallDirs)
 
 option(ASAN "AddressSanitizer" OFF)
