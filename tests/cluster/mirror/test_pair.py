@@ -383,6 +383,36 @@ def test_keep_longer_does_not_hide_what_a_compacted_topic_loses_by_its_cut(sites
     assert "keyed has up to 2 old offsets" in said and "cannot keep them" in said
 
 
+@pytest.mark.parametrize("reverses", [True, False])
+def test_a_transaction_that_a_failback_leaves_open_ends_as_the_manual_says(sites, reverses):
+    def end(site, isolation):
+        with site.cluster.connect(1) as conn:
+            return api.list_offsets(conn, "orders", -1, isolation=isolation).offset
+    east, west = sites
+    producer = east.transactional("orders")
+    moves.begin(producer, "orders", "open")
+    west.mirror("create")
+    until(lambda: end(west, 0) == 11)
+    west.mirror("pause", "orders")
+    assert east.send("orders", "ab") == east.send("orders", "c") == []
+    west.mirror("resume", "orders", "--from", "0:13", "--yes")
+    until(lambda: end(west, 1) == 14)  # it has aborted the transaction at offset 12
+    west.mirror("failover", "--yes")
+    producer.commit_transaction(60)
+    with west.cluster.connect(1) as conn:
+        assert api.delete_records(conn, "orders", 2) == (2, 0)
+    assert west.send("orders", "de") == []
+    east.mirror("failback", "--yes", "--keep-longer")
+    until(lambda: end(east, 0) == 16)
+    assert "orders" in east.run("transaction", "hanging", "--older-than", 0)
+    if reverses:
+        west.mirror("reverse", "--yes")
+        east.await_values("orders", [*range(10), *"abcde"])
+    else:
+        east.run("topic", "delete", "orders", "--yes")
+        east.await_values("orders", [*range(2, 10), *"cde"])
+
+
 def test_a_failback_deletes_a_queue_that_the_other_site_lacks_only_if_told(sites):
     east, west = sites
     west.mirror("create")
