@@ -6,7 +6,6 @@
 #define BYTES_A_US    100 /* even a spinning disk writes so fast in one piece */
 #define SAMPLES       16  /* about so many of the last syncs count */
 #define ORDINARY_US   5000
-#define WEIGHT_MAX    8
 #define DENSE_ENTRIES 5000     /* a second; a few clients that wait for each answer make fewer */
 #define DENSE_WIDTH   3        /* entries of a commit */
 #define PAUSE_COMMITS 3        /* a pause is as long as so many, */
@@ -48,9 +47,9 @@ bool costs_favour_journal(int64_t sync_us, int64_t bytes)
     return bytes > 0 && bytes <= MIN(costs_sync_bytes(sync_us), (int64_t)COSTS_BYTES_MAX);
 }
 
-int costs_weight(int64_t sync_us)
+int64_t costs_weight(int64_t quickest_us)
 {
-    return (int)MIN(MAX(sync_us / ORDINARY_US, (int64_t)1), (int64_t)WEIGHT_MAX);
+    return MAX(quickest_us / ORDINARY_US, (int64_t)1);
 }
 
 bool costs_favour_pauses(int64_t entries_a_second, int64_t syncs_a_second)

@@ -36,8 +36,9 @@ int64_t costs_sync_bytes(int64_t sync_us);
 /* Whether it is cheaper to write a flush of `bytes` twice than to sync its segment. */
 bool costs_favour_journal(int64_t sync_us, int64_t bytes);
 /* For how many flushes one counts when the folder decides whether to begin a journal. A slow disk
- * could never do as many as are asked for. */
-int costs_weight(int64_t sync_us);
+ * could never do as many as are asked for, and an overloaded one does fewer still. So this goes by
+ * how long a sync takes, with its time in the disk's queue. */
+int64_t costs_weight(int64_t quickest_us);
 
 /* Whether flushes come so densely that the journal should gather them. Each commit costs the disk
  * and the CPU about the same, and so do the messages that follow it. */

@@ -108,7 +108,7 @@ bool ring_holds(bool held, int64_t entries_a_second, int64_t wanted, int64_t fre
     return wanted > 0 && has_room && entries_a_second * (held ? 4 : 1) >= wanted;
 }
 
-bool ring_is_demanded(struct ring_demand *d, int flushes, int32_t wanted, int64_t now_ms)
+bool ring_is_demanded(struct ring_demand *d, int64_t flushes, int32_t wanted, int64_t now_ms)
 {
     if (now_ms - d->since_ms > DEMAND_MS)
         *d = (struct ring_demand){.since_ms = now_ms, .waiting = d->waiting};

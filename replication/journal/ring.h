@@ -64,4 +64,4 @@ struct ring_demand {
 
 /* Notes flushes that would pay. Returns true if `wanted` of them came within a few seconds, or if
  * so many syncs wait. */
-bool ring_is_demanded(struct ring_demand *d, int flushes, int32_t wanted, int64_t now_ms);
+bool ring_is_demanded(struct ring_demand *d, int64_t flushes, int32_t wanted, int64_t now_ms);

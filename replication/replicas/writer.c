@@ -36,6 +36,7 @@ struct writer {
     struct list queue;
     struct ring_demand demand;
     struct costs costs;
+    int64_t quickest_us; /* of the disk's recent syncs, when the last flush of segments ended */
     bool started, stopping;
     bool demanded; /* the journal is being opened, and flushes wait for it */
     pthread_t thread;
@@ -311,7 +312,7 @@ static bool takes_flush(struct writer *w, const struct log *log) HOLDS(w->lock)
         return !w->stopping && !journal_is_broken(w->journal);
     w->demand.waiting += log_has_new_files(log) ? FILE_SYNCS : 1;
     if (!w->demanded &&
-        ring_is_demanded(&w->demand, costs_weight(w->costs.sync_us),
+        ring_is_demanded(&w->demand, costs_weight(w->quickest_us),
                          w->dir->owner->options.journal.after_flushes, clock_monotonic_ms()))
         demand(w);
     return w->demanded;
@@ -362,6 +363,7 @@ int writer_sync_segments(struct writer *w, struct log *log, struct log_flush *fl
     mutex_lock(&w->lock);
     costs_sync_ended(&w->costs, now_us, plain ? flush->end_position - flush->position : 0,
                      quickest_us);
+    w->quickest_us = quickest_us;
     w->demand.waiting = 0;
     mutex_unlock(&w->lock);
     return err;

@@ -54,5 +54,5 @@ TEST(a_slow_disk_begins_its_journal_after_fewer_flushes)
 {
     assert_int_equal(costs_weight(0), 1);
     assert_int_equal(costs_weight(20000), 4);
-    assert_int_equal(costs_weight(5000000), 8);
+    assert_int_equal(costs_weight(500000), 100);
 }
