@@ -108,7 +108,9 @@ def _is_excused(story: Story, write: Write) -> bool:
         return True
     whole_again = min((at for at in story.whole_at if at > write.acked_at + NOTICED_S),
                       default=math.inf)
-    return any(write.broker not in harm.nodes() for harm in harms) and any(
+    replicas = _replica_sets(story, (write.topic, write.partition), write.sent_at, whole_again)
+    followers = set().union(*replicas) - {write.broker}
+    return any(followers.intersection(harm.nodes()) for harm in harms) and any(
         write.broker in harm.nodes() and harm.kind not in MILD
         and harm.overlaps(write.sent_at, whole_again) for harm in story.harms)
 

@@ -14,7 +14,7 @@ import model
 import power
 from clients import NODE_SETTINGS
 from model import MODEL, ROOT, SECOND, Process
-from plan import DISKS, MILD, Plan
+from plan import MILD, Plan
 from story import Story
 
 BROKER_PORT, QUORUM_PORT, HTTP_PORT = 9092, 10092, 8080
@@ -79,7 +79,7 @@ class Node:
         self.folders = [model.disk_folder(self.at, disk) for disk in range(plan.disks)]
         self.rng = random.Random(f"{plan.seed} node {self.at}")
         self.process: Process | None = None
-        self.holds = 1
+        self.holds, self.started_at = 1, 0.0
         self.is_paused = self.is_stopping = False
         for folder in self.folders:
             folder.mkdir(parents=True)
@@ -114,28 +114,26 @@ class Node:
                                          self.programs.variables)
         process.pause(self.is_paused)
         self.programs.on_start(self.at, process.pid)
-        in_thread(self.story, functools.partial(self._watch, process, time.monotonic()))
+        self.started_at = time.monotonic()
+        in_thread(self.story, functools.partial(self._watch, process))
 
-    def _has_had(self, kinds: tuple[str, ...], since: float) -> bool:
-        return any(harm.node == self.id and harm.kind in kinds
-                   and harm.overlaps(since, time.monotonic()) for harm in self.story.harms)
-
-    def _filled_while_starting(self, began_at: float) -> bool:
+    def _has_given_up(self, status: int | None) -> bool:
+        """A node may give up, but not crash, if the disk with its metadata fails a sync. With a
+        full disk it goes on, unless that fills while it starts."""
         since_start = self.log.read_text(errors="replace").rpartition("the defaults follow")[2]
-        return "node: started" not in since_start and any(
-            harm.node == self.id and harm.kind == "full" and harm.began_at >= began_at
-            for harm in self.story.harms)
+        since = self.started_at
+        return not judge.is_crash(status, self.last_words()) and any(
+            harm.kind == "eio" and harm.other == 0 and harm.overlaps(since, time.monotonic())
+            or harm.kind == "full" and harm.began_at >= since and "node: started" not in since_start
+            for harm in self.story.harms if harm.node == self.id)
 
-    def _watch(self, process: Process, began_at: float) -> None:
-        """A node may give up, but not crash, if its syncs fail. With a full disk it goes on,
-        unless that fills while it starts."""
+    def _watch(self, process: Process) -> None:
         status = process.wait()
         if self.process is not process or self.is_stopping:
             return
         self.process = None
         self.story.tell(f"node {self.id} has ended by itself, with status {status}")
-        may_give_up = self._has_had(("eio",), began_at) or self._filled_while_starting(began_at)
-        if not may_give_up or judge.is_crash(status, self.last_words()):
+        if not self._has_given_up(status):
             self.story.find("crash", f"node {self.id} ended with status {status}: "
                             + self.last_words())
         time.sleep(RESTART_S)
@@ -167,18 +165,17 @@ class Node:
         self.holds += 1
         if not (process := self.process):
             return
-        self.is_stopping, began_at = True, time.monotonic()
+        self.is_stopping = True
         process.terminate()
         status = process.wait(STOP_S_MAX)
         self.is_stopping = False
         if self.process is not process:
             return
         self.process = None
-        was_harmed = self._has_had((*DISKS, "pause"), began_at)
         if status is None:
             self.story.find("stop", f"node {self.id} did not stop in {STOP_S_MAX} s")
             process.kill()
-        elif status != 0 and (not was_harmed or judge.is_crash(status, self.last_words())):
+        elif status != 0 and not self._has_given_up(status):
             self.story.find("stop", f"node {self.id} stopped with {status}: {self.last_words()}")
 
 

@@ -62,6 +62,7 @@ def test_only_replicas_that_cache_wait_for_an_unreached_one(caching, min_isr, is
     ([("slow", 2, 10, 22), ("power", 1, 25, 30)], True),
     ([("isolate", 1, 19, 30)], False),
     ([("pause", 2, 10, 40), ("kill", 1, 25, 30)], False),
+    ([("pause", 4, 10, 40), ("kill", 1, 25, 30)], True),  # it has no replica
 ])
 def test_a_record_with_acks_1_is_lost_only_with_its_leader(harms, is_finding):
     lost = [Write("t", 0, 1, 1, 20, 20, 0)]
