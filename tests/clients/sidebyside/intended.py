@@ -25,7 +25,7 @@ INTENDED = [
     # Each member of a share group gets all partitions (share.assignment.wide).
     r"^share_group_heartbeat step 12: .*3.*, in Kafka .*1",
     # The two clusters have different coordinators for the empty group id.
-    r"^(delete_groups step 4|describe_groups step [67]|offset_fetch step 7): .*(16|'')",
+    r"^(delete_groups step 4|describe_groups step [67]|offset_fetch step [78]): .*(16|'')",
     # Millrace's duration filter does not match an id that has no open transaction.
     r"^list_transactions step (7|8): .*'Empty'",
     # A group does not exist yet if its only offsets belong to an open transaction.
