@@ -19,7 +19,7 @@ from kafka_side import member
 from millrace_cluster import ROOT, Cluster, until
 
 FOLDER = ROOT / "docs" / "screenshots"
-SIZE = {"width": 1180, "height": 740}
+SIZE = {"width": 1280, "height": 740}
 TOPICS = {"clicks": 16, "emails": 3, "inventory": 8, "invoices": 6, "orders": 6, "payments": 12,
           "shipments": 6}
 TRAFFIC_SECONDS = 120
