@@ -511,10 +511,18 @@ static bool knows_committed_end(const struct partition *p)
     return partition_watermark_is_known(p) && !has_let_go;
 }
 
+/* The other site takes over at the end that a sealed leader tells it. Records above that would be
+ * set aside, though they are acknowledged with acks=1, or soon will be with acks=all. */
+static bool is_sealing(const struct partition *p)
+{
+    return p->state.mirror.writers == WRITERS_TRANSACTIONS &&
+           p->high_watermark < log_end_offset(p->log);
+}
+
 static enum error_code list_latest(const struct partition *p, enum partition_read_upto upto,
                                    int64_t *offset)
 {
-    if (upto != READ_TO_LOG_END && !knows_committed_end(p))
+    if (upto != READ_TO_LOG_END && (!knows_committed_end(p) || is_sealing(p)))
         return ERR_OFFSET_NOT_AVAILABLE;
     *offset = read_end(p, upto);
     return ERR_NONE;

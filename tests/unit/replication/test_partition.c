@@ -549,6 +549,24 @@ static enum error_code end_told(struct partition *p)
     return partition_list_offset(p, -1, READ_TO_HIGH_WATERMARK, &offset, &timestamp, &epoch);
 }
 
+LOG_TEST(a_sealed_leader_tells_its_end_only_when_all_its_records_are_committed)
+{
+    struct partition *p = partition_open(1);
+    struct partition_effects fx = {0};
+    struct partition_state s = state_of(1, 3, 1, 2);
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    assert_int_equal(produce(p, 1), ERR_NONE);
+    assert_int_equal(flush(partition_log(p)), ERR_NONE);
+    assert_int_equal(end_told(p), ERR_NONE);
+    s.partition_epoch++;
+    s.mirror.writers = WRITERS_TRANSACTIONS;
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    assert_int_equal(end_told(p), ERR_OFFSET_NOT_AVAILABLE);
+    assert_int_equal(fetched(p, 2, 3, 1, &fx), ERR_NONE);
+    assert_int_equal(end_told(p), ERR_NONE);
+    partition_free(p);
+}
+
 /* The successor fetches one record each second, up to `reach`. Returns when the verdict came. */
 static int64_t verdict_ms(int records, int reach, bool needed, enum handover_verdict expected)
 {
