@@ -302,9 +302,11 @@ void records_write(struct node *node, const struct log_producer *producer, bool 
                              .producer_epoch = producer->epoch,
                              .base_sequence = producer->last_sequence + 1};
     int count = 1 + draw(w, RECORDS_MAX);
-    /* An odd value was written after the other cluster had failed over. */
-    bool orphan =
-        node->c != w->active && topic_mirror_partition(topic_of(w->active), 0).end_offset >= 0;
+    /* An odd value was written after the other cluster had failed over. Offsets that it has skipped
+     * are below its mirror end and its start, so they count as old records that it has deleted. */
+    bool orphan = node->c != w->active &&
+                  topic_mirror_partition(topic_of(w->active), 0).end_offset >= 0 &&
+                  log_end_offset(node->p->log) + count > w->active->skipped_end;
     for (int i = 0; i < count; i++) {
         /* A few keys change all the time, for a while. The others hardly ever do. */
         int key = draw(w, 8) == 0 ? draw(w, KEYS) : (int)(w->now_ms / 900 + draw(w, 4)) % KEYS;

@@ -284,6 +284,11 @@ static void failback(struct world *w)
         recreate(w);
         return;
     }
+    trace(w, "%c's mirror end is %lld in epoch %d, and %c's store ends at %lld", w->active->name,
+          (long long)end.end_offset, end.end_epoch, c->name, (long long)head_of(c).end_offset);
+    /* An emptied store's start does not go back, so the copy begins there. The real command copies
+     * such a topic anew, unless retention passes the mirror end just after it has looked. */
+    c->skipped_end = head_of(c).end_offset > end.end_offset ? head_of(c).end_offset : 0;
     if (w->promised_end == 0)
         compaction_note_failover(w->active);
     mirror_create(c, w->active);

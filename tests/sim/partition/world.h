@@ -150,6 +150,7 @@ struct cluster {
         history_end_max; /* entries that were cut stay in the memory until others replace them */
     int32_t epoch;       /* of the leader from which the history is learned */
     int32_t cut_epoch;   /* the last leader epoch that may remove committed records; -1: none */
+    int64_t skipped_end; /* its last failback had to begin here, after the mirror end; 0: no */
 
     int64_t outage_until_ms;    /* of its store */
     VEC(struct stored) objects; /* by key */
