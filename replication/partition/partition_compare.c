@@ -108,19 +108,40 @@ static bool is_emptied_by_compaction(const struct batch_header *h)
     return h->records_count == 0 && h->base_timestamp == BATCH_NO_TIMESTAMP;
 }
 
+static bool may_be_compacted(const struct batch_header *h)
+{
+    return h->records_count <= h->last_offset_delta || batch_has_delete_horizon(h);
+}
+
 /* For two batches that share an offset. Each replica compacts by itself, which changes a batch's
- * checksum but neither its offsets nor its producer. Two batches of the source differ only by
- * damage, and that is no reason to cut. */
+ * checksum but neither its offsets nor its producer. Two batches of the source are of different
+ * histories if both their epochs and their contents differ. One of the two alone may be damage, and
+ * that is no reason to cut. */
 static bool differ(const struct batch_header *a, const struct batch_header *b)
 {
-    if (!is_made_by_mirror(a) && !is_made_by_mirror(b))
+    bool copied = !is_made_by_mirror(a) && !is_made_by_mirror(b);
+    if (copied && (a->leader_epoch == b->leader_epoch || MIN(a->leader_epoch, b->leader_epoch) < 0))
         return false;
     if (a->base_offset != b->base_offset || a->last_offset_delta != b->last_offset_delta ||
         a->producer_id != b->producer_id)
         return true;
+    if (copied)
+        return a->crc != b->crc && !may_be_compacted(a) && !may_be_compacted(b);
     if (batch_is_control(a) || batch_is_control(b))
         return mirror_is_gap_marker(a) != mirror_is_gap_marker(b);
     return a->crc != b->crc && !is_emptied_by_compaction(a) && !is_emptied_by_compaction(b);
+}
+
+/* Where to cut for two batches that differ. Epochs ascend, so up to its batch the leader has no
+ * record of a later epoch. All of those go at once, and not one batch with each fetch. */
+static int64_t differ_from(const struct partition *p, const struct batch_header *ours,
+                           const struct batch_header *theirs)
+{
+    int64_t offset = MIN(ours->base_offset, theirs->base_offset), epoch_end;
+    if (is_made_by_mirror(ours) || is_made_by_mirror(theirs))
+        return offset;
+    log_epoch_end(p->log, theirs->leader_epoch, &(int32_t){0}, &epoch_end);
+    return MIN(offset, MAX(epoch_end, log_start_offset(p->log)));
 }
 
 struct walk {
@@ -191,7 +212,7 @@ static int see_own(void *arg, const struct log_found *found)
     if (lacks || !compares_batches(w->p))
         return 0;
     if (differ(ours, theirs))
-        return walk_end(w, CUT_OTHER_BATCH, MIN(ours->base_offset, theirs->base_offset));
+        return walk_end(w, CUT_OTHER_BATCH, differ_from(w->p, ours, theirs));
     if (theirs->base_offset >= uncompacted && theirs->records_count > ours->records_count)
         return walk_end(w, CUT_THINNER, theirs->base_offset);
     return 0;

@@ -4,7 +4,9 @@
  * Elsewhere a leader epoch and an offset name one batch, so a fetch shows whether two logs differ.
  * A mirror breaks that: it fills what the source has deleted with batches of its own making, under
  * the source's epoch (partition_mirror.h, rule 3). A follower may have the source's records at
- * those offsets, from an earlier leader. The metadata names only the last such range.
+ * those offsets, from an earlier leader. The metadata names only the last such range. Nor can
+ * the source confirm what precedes a range. After unclean elections there, the leader may have one
+ * history before the range and another after it, while a follower has only the second.
  *
  * 1. The follower asks beyond every log's end. The leader answers where the follower's last epoch
  *    ends, and counts no position. The follower truncates as usual, until its log is not longer.

@@ -173,6 +173,7 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_partition 1798942413599        two leaders fill a range, and only the store has the second's
 #   sim_partition 1799342972513        a failback keeps what the other site has replaced by markers
 #   sim_partition 1799443086864        a follower compares just after a gap that its leader copied
+#   sim_partition 1798663834787        a lost range joins two histories of a mirror's source
 #   sim_partition 1798632123852,       only one replica has deleted records when the tier begins
 #                 1799242839047
 #   sim_partition 1798740886206        a replica has purged a tombstone in the middle of a batch
@@ -198,7 +199,8 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_partition-1798640599912 sim_partition-1798632113730 sim_partition-1798632143877
              sim_partition-1798740888624 sim_partition-1798632123852 sim_partition-1798740886206
              sim_partition-1798740891696 sim_partition-1798751016845 sim_partition-1798841893407
-             sim_partition-1798841893787 sim_partition-1798942402730 sim_partition-1798663834250
+             sim_partition-1798841893787 sim_partition-1798942402730
+             sim_partition-1798663834787 sim_partition-1798663834250
              sim_partition-1798942415246 sim_partition-1798942413599 sim_partition-1799242837752
              sim_partition-1799242839047 sim_partition-1799342972513 sim_partition-1799443086864)
   string(REPLACE "-" ";" both ${pair})

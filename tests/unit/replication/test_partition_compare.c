@@ -125,6 +125,24 @@ LOG_TEST(a_follower_with_an_equal_log_cuts_nothing)
     assert_int_equal(pair_converges(pair_open(10, 8, 0), 1), 8);
 }
 
+/* The source has gone from one history to another and back, and has deleted [8, 12) meanwhile. The
+ * follower has only the first. The leader has the second before the range, and the first after. */
+LOG_TEST(a_follower_gives_up_another_history_of_the_source_before_a_lost_range)
+{
+    for (int i = 0; i < 3 * 2; i++) {
+        int common = i / 2 * 2;
+        struct pair pair = pair_open(common, common, 8);
+        for (int offset = common; offset < 8; offset += 2) {
+            copy_batch(pair.leader, batch_of(-1, 0, false, 1), offset, 0);
+            copy_batch(pair.follower, batch_of(-1, 0, false, 2), offset, offset < 6 ? 1 : 2);
+        }
+        lead(pair.leader, 3, FOLLOWS);
+        lose(pair.leader, 8, 12);
+        assert_int_equal(source_offers(pair.leader, 2).kind, NEED_NOTHING);
+        assert_int_equal(pair_converges(pair, i % 2 ? 1 : INT32_MAX), common);
+    }
+}
+
 /* Returns the error of its last fetch. */
 static enum error_code follower_follows(struct pair pair, int isr_count)
 {
@@ -541,5 +559,23 @@ LOG_TEST(a_gap_at_the_end_of_an_epoch_is_no_other_history)
     lead(pair.leader, 3, FOLLOWS);
     assert_int_equal(follower_follows(pair, 3), ERR_NONE);
     assert_int_equal(log_truncations(pair.follower->log), 0);
+    pair_close(pair);
+}
+
+/* No checksum covers a batch's leader epoch. */
+LOG_TEST(nor_is_a_batch_that_differs_only_in_its_epoch)
+{
+    struct pair pair = pair_open(0, 0, 0);
+    struct buffer damaged = batch_of(-1, 0, false, 1);
+    copy_batch(pair.follower, batch_of(-1, 0, false, 1), 0, 1);
+    batch_set_offset_and_epoch(damaged.data, 0, 0);
+    assert_int_equal(
+        partition_apply(pair.follower, &pair.leader->state, 1, &(struct partition_effects){0}),
+        ERR_NONE);
+    assert_int_equal(partition_compare_records(pair.follower, 0, buffer_slice(&damaged), 1,
+                                               &(struct partition_effects){0}),
+                     ERR_NONE);
+    assert_int_equal(log_end_offset(pair.follower->log), 2);
+    buffer_deinit(&damaged);
     pair_close(pair);
 }
