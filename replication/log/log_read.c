@@ -390,8 +390,9 @@ int64_t log_time_at(struct log *log, int64_t offset)
         (void)log_read_error(log, "read a timestamp", found);
     if (found <= 0)
         return -1;
-    return batch_is_log_append_time(&h) || batch_is_control(&h) ? h.max_timestamp
-                                                                : h.base_timestamp;
+    bool is_record_time =
+        !batch_is_log_append_time(&h) && !batch_is_control(&h) && !batch_has_delete_horizon(&h);
+    return is_record_time ? h.base_timestamp : h.max_timestamp;
 }
 
 int64_t log_newest_in_batch(struct slice batch, const struct batch_header *h, int64_t from)

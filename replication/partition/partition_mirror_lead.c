@@ -368,7 +368,9 @@ static bool repeats(const struct partition *p, const struct batch_header *h, int
     if (offset < log_first_base_offset(p->log) || log_find_header(p->log, offset, &found) <= 0 ||
         found.base_offset != offset)
         return has_its_time(p, h, offset);
-    bool begins_alike = found.base_timestamp == h->base_timestamp;
+    /* A delete horizon stands in place of the base timestamp, and tells nothing of the batch. */
+    bool begins_alike =
+        !batch_has_delete_horizon(&found) && found.base_timestamp == h->base_timestamp;
     if (batch_is_log_append_time(h))
         return begins_alike;
     if (found.records_count <= found.last_offset_delta || batch_has_delete_horizon(&found))

@@ -573,6 +573,30 @@ LOG_TEST(the_first_batch_of_another_producer_is_no_duplicate_because_its_times_o
     }
 }
 
+/* Compaction has written the delete horizon where the time of the first record was. */
+LOG_TEST(a_delete_horizon_is_not_the_time_of_a_batch)
+{
+    struct partition *p = leader_open(3);
+    struct batch_builder b;
+    struct buffer batch = {0};
+    batch_builder_init(&b);
+    b.header.attributes |= BATCH_HORIZON;
+    b.header.base_timestamp = 10;
+    b.header.producer_id = 1;
+    b.header.producer_epoch = 0;
+    b.header.base_sequence = 0;
+    for (int i = 0; i < 2; i++)
+        batch_builder_append(&b, 1, SLICE("k"), SLICE_NULL, SLICE_NULL, 0);
+    assert_int_equal(batch_builder_finish(&b, CODEC_NONE, 0, &batch), 0);
+    batch_builder_deinit(&b);
+    copy_batch(p, batch, 0, 0);
+    lead(p, 3, (struct partition_mirroring){.own_epoch = 2, .end_offset = 2});
+    assert_true(is_duplicate(p, 1, 0));
+    assert_false(is_duplicate(p, 10, 0)); /* another producer with that id */
+    assert_int_equal(log_time_at(p->log, 0), 1);
+    partition_free(p);
+}
+
 /* Otherwise a failback would keep the other site's own records up to offset 20. */
 LOG_TEST(a_promoted_leader_whose_log_has_started_over_keeps_the_mirror_end)
 {
