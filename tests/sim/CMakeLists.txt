@@ -177,6 +177,7 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_partition 1798632123852,       only one replica has deleted records when the tier begins
 #                 1799242839047
 #   sim_partition 1798740886206        a replica has purged a tombstone in the middle of a batch
+#   sim_partition 1798663849607        a new batch is made at the delete horizon of a copied one
 #   sim_partition 1798740891696        a crash interrupts retention after the tier was switched off
 #   sim_partition 1798663834250        a copy is promoted while it is ahead of its source
 #   sim_flush 1798547838054            a full disk tears the journal's header
@@ -202,7 +203,8 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_partition-1798841893787 sim_partition-1798942402730
              sim_partition-1798663834787 sim_partition-1798663834250
              sim_partition-1798942415246 sim_partition-1798942413599 sim_partition-1799242837752
-             sim_partition-1799242839047 sim_partition-1799342972513 sim_partition-1799443086864)
+             sim_partition-1799242839047 sim_partition-1799342972513 sim_partition-1799443086864
+             sim_partition-1798663849607)
   string(REPLACE "-" ";" both ${pair})
   list(GET both 0 program)
   list(GET both 1 seed)
