@@ -217,7 +217,11 @@ static void tell(struct log_dir *dir)
         replicas_each_in(dir, cause_find, &cause);
     if (cause.error != 0) {
         char text[FS_PATH_MAX + 100];
-        snprintf(text, sizeof(text), "%s%s", strerror(-cause.error), cause.file);
+        /* Only a start fails a folder for being full, and new room does not end that. */
+        const char *rest = dir->failed && fs_is_full(cause.error)
+                               ? " at its start; make room, and restart the node"
+                               : cause.file;
+        snprintf(text, sizeof(text), "%s%s", strerror(-cause.error), rest);
         atomic_store(&o->troubled, true);
         troubles_set(troubles, TROUBLE_FOLDER, -1, dir->path, text);
     } else if (o->told != 0) {

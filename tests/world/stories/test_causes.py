@@ -11,6 +11,8 @@ from commands import command, run_at, told
 from console_api import Api
 from metrics import scrape, url, value
 from millrace_cluster import until
+from raw.api import produce
+from raw.records import batch
 
 
 def probe(cluster, node, name):
@@ -113,3 +115,22 @@ def test_a_lost_majority_is_named_first_and_nothing_is_promised(cluster, leads, 
     assert [probe(cluster, left, path)[0] for path in ("readyz", "livez")] == [503, 200]
     assert api.get("topics/orders")["state"] == "unknown"
     check()
+
+
+def test_a_folder_that_was_full_at_the_start_asks_for_a_restart(make_cluster):
+    cluster = make_cluster(0, log_journal_after_flushes=0, log_dir_reserve_bytes=0)
+    cluster.disks = 2
+    cluster.up(3).create_topic("orders", 2)
+    for partition in 0, 1:
+        with cluster.connect(cluster.leader("orders", partition)) as conn:
+            assert produce(conn, "orders", batch([bytes(9000)]), partition=partition).error == 0
+    cluster.kill(1)
+    for segment in cluster.data(1, 1).glob("orders-*/*.log"):
+        segment.write_bytes(b"")  # as after a power cut, only the journal has the record
+    cluster.disk(1, 1).capacity_bytes = 1
+    cluster.start(1)
+    cluster.disk(1, 1).capacity_bytes = 1 << 40
+    until(lambda: "make room, and restart the node" in command(cluster, "status").stdout)
+    cluster.stop(1)
+    cluster.start(1)
+    until(lambda: command(cluster, "status").returncode == 0)
