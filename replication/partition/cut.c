@@ -58,7 +58,8 @@
  *   who       the role that may make it
  *   records   what becomes of them, see enum cut_records
  *   isr       whether a follower may make it while its metadata has it in the ISR
- *   store     whether the log may miss the store's end afterwards; objects never change
+ *   store     whether the log may miss the store's end afterwards; objects never change. A
+ *             follower that misses it already may always start over at the store's start
  *   own       whether it may remove what a promoted partition has written since its promotion
  *
  * If the row refuses, nothing is cut. A follower asks again, and leaves the ISR if it cannot go on.
@@ -144,6 +145,13 @@ static int64_t end_after(const struct cut *cut)
     return cut->empties ? cut->start_offset : cut->offset;
 }
 
+/* Such a follower misses the store's end already, and becomes like a new replica. */
+static bool starts_over_behind_store(const struct partition *p, const struct cut *cut)
+{
+    return p->role == PARTITION_FOLLOWER && log_end_offset(p->log) < partition_fixed_end(p) &&
+           cut->empties && cut->start_offset == p->tier.start_offset;
+}
+
 const char *cut_refusal(const struct partition *p, const struct cut *cut)
 {
     const struct cut_row *row = &ROWS[cut->reason];
@@ -158,7 +166,8 @@ const char *cut_refusal(const struct partition *p, const struct cut *cut)
     if (row->in_isr == NEVER && removes &&
         partition_node_in(p->state.isr, p->state.isr_count, p->node_id))
         return "the replica is in the ISR";
-    if (row->below_store == NEVER && end_after(cut) < partition_fixed_end(p))
+    if (row->below_store == NEVER && end_after(cut) < partition_fixed_end(p) &&
+        !starts_over_behind_store(p, cut))
         return "the store has later records";
     if (row->below_store == NEVER && cut->empties && partition_tier_has_records(p) &&
         cut->start_offset > partition_fixed_end(p))

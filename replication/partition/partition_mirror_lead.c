@@ -125,9 +125,12 @@ static enum error_code cut_or_empty(struct partition *p, struct cut cut, int64_t
         whole = whole && has_batch_before(p->log, h, used_end);
     map_deinit(&first.seen);
     vec_deinit(&first.list);
-    /* The cut has taken a batch that begins before the start of an empty store. */
+    /* The cut has taken a batch that begins before the start of an empty store, or a follower is
+     * behind the store. Only its leader may tell it to leave out what the store has: a first copy
+     * may still be given up, and the producers come with the tail. */
+    int64_t begin = p->role == PARTITION_LEADER ? partition_fixed_end(p) : p->tier.start_offset;
     if (err == ERR_NONE && log_end_offset(p->log) < partition_fixed_end(p))
-        return anew(p, cut.reason, partition_fixed_end(p), fx);
+        return anew(p, cut.reason, begin, fx);
     if (err != ERR_NONE || whole || !partition_is_mirrored(p) || log_size_bytes(p->log) == 0)
         return err;
     return anew(p, CUT_COMPACTED, MIN(start_offset, cut.offset), fx);

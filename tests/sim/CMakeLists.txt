@@ -180,6 +180,7 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_partition 1798663849607        a new batch is made at the delete horizon of a copied one
 #   sim_partition 1798740891696        a crash interrupts retention after the tier was switched off
 #   sim_partition 1798663834250        a copy is promoted while it is ahead of its source
+#   sim_partition 1798665773174        an old disk fails back during a first copy that is given up
 #   sim_flush 1798547838054            a full disk tears the journal's header
 #   sim_flush 1798547838539            a truncation syncs a file whose flush has just failed
 #   sim_quorum 100086                  a node is sent entries that it has only in its snapshot
@@ -201,7 +202,7 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_partition-1798740888624 sim_partition-1798632123852 sim_partition-1798740886206
              sim_partition-1798740891696 sim_partition-1798751016845 sim_partition-1798841893407
              sim_partition-1798841893787 sim_partition-1798942402730
-             sim_partition-1798663834787 sim_partition-1798663834250
+             sim_partition-1798663834787 sim_partition-1798663834250 sim_partition-1798665773174
              sim_partition-1798942415246 sim_partition-1798942413599 sim_partition-1799242837752
              sim_partition-1799242839047 sim_partition-1799342972513 sim_partition-1799443086864
              sim_partition-1798663849607)

@@ -681,3 +681,29 @@ FAIL_ONCE_TEST(a_cut_into_compacted_records_empties_the_log_despite_a_crash)
         strays_of(true);
     }
 }
+
+/* The store may still give up a first copy, and it does not tell the producers. */
+LOG_TEST(a_follower_that_fails_back_behind_the_store_begins_at_its_start)
+{
+    for (int compacts = 0; compacts < 2; compacts++) {
+        struct partition_config c = {.log = log_config_default()};
+        c.log.compact_enabled = compacts;
+        struct partition *p = partition_new(1, SLICE("t"), UUID_ZERO, 0, &c, open_new(&c.log), 0);
+        struct partition_state s = {.leader = 2,
+                                    .leader_epoch = 9,
+                                    .replicas = {1, 2},
+                                    .replicas_count = 2,
+                                    .isr = {2},
+                                    .isr_count = 1,
+                                    .tier = {.version = 1, .start_offset = 2, .end_offset = 20},
+                                    .mirror = FAILS_BACK};
+        for (int offset = 0; offset < 12; offset += 2)
+            source_sends(p, offset, -1, 0, false);
+        assert_int_equal(partition_apply(p, &s, 1, &(struct partition_effects){0}), ERR_NONE);
+        assert_int_equal(log_start_offset(p->log), 2);
+        assert_int_equal(log_end_offset(p->log), 2);
+        assert_int_equal(log_delete(partition_take_log(p)), 0);
+        partition_free(p);
+        assert_int_equal(strays_of(true).count, 1);
+    }
+}
