@@ -34,6 +34,7 @@ void producers_deinit(struct producers *ps)
         free(entry->value);
     map_deinit(&ps->by_id);
     vec_deinit(&ps->txns);
+    ps->snapshot_offset = 0;
 }
 
 static struct producer *find(const struct producers *ps, int64_t id)

@@ -52,6 +52,9 @@ struct producers {
     VEC(struct producer_txn) txns; /* by first offset */
     int64_t looked_ms;             /* last call of producers_expire(); 0: never */
     uint32_t snapshot_crc;         /* of the snapshot that was last stored or loaded */
+    /* Of the snapshot that this state was built from; 0: none. A snapshot has only the open
+     * transactions. So `txns` lacks those that ended below it, also above the high watermark. */
+    int64_t snapshot_offset;
 };
 
 void producers_deinit(struct producers *ps); /* also leaves it empty and valid */

@@ -52,6 +52,8 @@ int64_t partition_fixed_end(const struct partition *p)
 int64_t partition_compactable_end(struct partition *p)
 {
     int64_t end = partition_hold(p, DELETE_ON_DISK).offset;
+    if (mirror_may_take_back_markers(p))
+        return 0;
     if (!partition_is_mirrored(p) || !p->state.mirror.consistent)
         return end;
     int64_t stable = log_last_stable_offset(p->log, p->high_watermark);

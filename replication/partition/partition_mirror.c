@@ -561,11 +561,24 @@ enum error_code partition_mirror_take_start(struct partition *p, bool *behind)
     return err;
 }
 
+/* After a start or a truncation, the last stable offset may rest on markers that are not committed
+ * (struct producers). Elsewhere a coordinator has decided them, and would write the same again. But
+ * a lost range or a promotion may end a copy's transaction in another way. A replica without a role
+ * does not know yet whether it is a copy. */
+bool mirror_may_take_back_markers(const struct partition *p)
+{
+    bool copy = partition_is_mirrored(p) || p->state.mirror.own_epoch > 0;
+    return (copy || p->role == PARTITION_NONE) &&
+           p->high_watermark < log_producers(p->log)->snapshot_offset;
+}
+
 int64_t partition_mirror_lasting(struct partition *p, int64_t from, int64_t stable_offset)
 {
     const struct partition_mirroring *m = &p->state.mirror;
     struct mirror_lasting *l = &p->mirror.lasting;
     int64_t point = m->holds ? m->held_offset : 0;
+    if (mirror_may_take_back_markers(p))
+        return MIN(stable_offset, from);
     if (!partition_is_mirrored(p) || !m->consistent)
         return stable_offset;
     if (l->next_end <= point)

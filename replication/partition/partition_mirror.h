@@ -95,8 +95,9 @@ bool partition_mirror_end(const struct partition *p, struct mirror_position *out
 /* Where the log starts if it follows its source's start; 0 if it does not. */
 int64_t partition_mirror_start(const struct partition *p);
 
-/* How far the records from `from` to the last stable offset may go to a store, where nothing can be
- * cut. With failover points, their transactions must have ended before the point. */
+/* How far the records from `from` to the last stable offset may be compacted or go to a store,
+ * which no cut undoes. Their markers must be committed, and before the failover point if there is
+ * one. */
 int64_t partition_mirror_lasting(struct partition *p, int64_t from, int64_t stable_offset);
 
 /* For a source without topic ids. Returns false if there is no last batch to compare with. */
@@ -143,6 +144,8 @@ bool mirror_is_other_producer(struct partition *p, const struct batch_header *h,
 void mirror_forget_deleted(struct partition *p);
 /* The largest timestamp of the last segment that has one, or else of the store; 0: none. */
 int64_t mirror_newest_ms(const struct partition *p);
+/* Whether a cut may still change the outcome of a transaction below the last stable offset. */
+bool mirror_may_take_back_markers(const struct partition *p);
 /* Whether it is a batch of rule 3. */
 bool mirror_is_filler(const struct batch_header *h);
 bool mirror_is_gap_marker(const struct batch_header *h);

@@ -181,6 +181,7 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_partition 1798740891696        a crash interrupts retention after the tier was switched off
 #   sim_partition 1798663834250        a copy is promoted while it is ahead of its source
 #   sim_partition 1798665773174        an old disk fails back during a first copy that is given up
+#   sim_partition 1798665776905        a cut forgets that a transaction's marker is not committed
 #   sim_flush 1798547838054            a full disk tears the journal's header
 #   sim_flush 1798547838539            a truncation syncs a file whose flush has just failed
 #   sim_quorum 100086                  a node is sent entries that it has only in its snapshot
@@ -205,7 +206,7 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_partition-1798663834787 sim_partition-1798663834250 sim_partition-1798665773174
              sim_partition-1798942415246 sim_partition-1798942413599 sim_partition-1799242837752
              sim_partition-1799242839047 sim_partition-1799342972513 sim_partition-1799443086864
-             sim_partition-1798663849607)
+             sim_partition-1798663849607 sim_partition-1798665776905)
   string(REPLACE "-" ";" both ${pair})
   list(GET both 0 program)
   list(GET both 1 seed)
@@ -250,7 +251,7 @@ finds_mutants(sim_flush 210-1 211-10 212-2 213-199)
 finds_mutants(sim_files 41-53 43-53 50-61 56-151 97-133)
 finds_mutants(sim_txn 12-2 19-532 39-1 44-1 60-6 61-8 70-74)
 finds_mutants(sim_partition 80-4 81-174 82-1378 83-234 84-44 100-4 101-2 102-5 103-2 104-6 105-5
-              106-198 107-8 108-155 109-2 110-24 140-1 141-1 142-1 143-1 144-122 145-12 146-12
+              106-198 107-8 108-155 109-2 110-24 140-1 141-1 142-1 143-1 144-152 145-12 146-12
               147-12 148-1 149-65 170-7 171-45038)
 # Few plans can find these, so the search leaves out the other seeds.
 set_tests_properties(sim_finds_mutant_81 sim_finds_mutant_82 sim_finds_mutant_83

@@ -32,7 +32,7 @@ static void round_begin(struct node *node, bool may_purge)
     struct world *w = node->w;
     struct log *log = node->p->log;
     struct compact_options options = {.map_bytes_max = 4096, .map_load_max = 0.9};
-    int64_t end = partition_hold(node->p, DELETE_ON_DISK).offset;
+    int64_t end = partition_compactable_end(node->p);
     options.keeps_tombstones = !may_purge && (w->plan.heeds_isr || w->healing);
     /* The history learns late what a replaced leader commits. A round waits for that, because even
      * with a lower end it would use the markers up to the high watermark. */

@@ -1,6 +1,8 @@
 /* The leaders of a mirror and of its source, when the source lacks records. */
 #include "tests/unit/replication/mirror_fixture.h"
 
+#include "replication/log/log_owner.h"
+
 static void follower_reaches(struct partition *p, int32_t replica, int64_t offset)
 {
     struct follower_fetch f = {.replica = replica,
@@ -77,6 +79,52 @@ LOG_TEST(compaction_stops_before_a_transaction_that_was_open_at_the_failover_poi
     p->state.mirror.held_offset = 7;
     assert_int_equal(partition_compactable_end(p), 7);
     buffer_deinit(&marker);
+    partition_free(p);
+}
+
+/* A transaction has its marker at offset 2, and a snapshot of the producers follows. */
+static struct partition *leader_with_snapshot(void)
+{
+    struct partition *p = leader_open(3);
+    struct buffer marker = {0};
+    source_sends(p, 0, 1, 0, true);
+    batch_build_control(&marker, 1, 0, &(struct control_record){CONTROL_COMMIT, 0}, 1);
+    copy_batch(p, marker, 2, 0);
+    assert_int_equal(log_roll(p->log, 3, 1), ERR_NONE);
+    source_sends(p, 3, -1, 0, false);
+    source_sends(p, 5, -1, 0, false);
+    return p;
+}
+
+static void assert_lasts_with_its_marker(struct partition *p)
+{
+    for (int64_t committed = 2; committed <= 3; committed++) {
+        int64_t stable = log_last_stable_offset(p->log, committed);
+        int64_t lasting = committed == 3 ? 3 : 0;
+        p->high_watermark = committed;
+        assert_int_equal(partition_compactable_end(p), lasting);
+        assert_int_equal(partition_mirror_lasting(p, 0, stable), lasting);
+    }
+}
+
+LOG_TEST(after_a_truncation_nothing_is_compacted_or_stored_by_a_marker_that_is_not_committed)
+{
+    struct partition *p = leader_with_snapshot();
+    assert_int_equal(log_truncate(p->log, 5, 1), ERR_NONE);
+    assert_lasts_with_its_marker(p);
+    lead(p, 3, (struct partition_mirroring){.own_epoch = 2, .end_offset = -1}); /* a promotion */
+    assert_lasts_with_its_marker(p);
+    partition_free(p);
+}
+
+LOG_TEST(nor_after_a_start_while_the_replica_has_no_role)
+{
+    struct partition *p = leader_with_snapshot();
+    struct partition_config c = p->config;
+    assert_int_equal(flush(p->log), ERR_NONE);
+    partition_free(p);
+    p = partition_new(1, SLICE("t"), UUID_ZERO, 0, &c, reopen(&c.log, false, 7), 2);
+    assert_lasts_with_its_marker(p);
     partition_free(p);
 }
 
