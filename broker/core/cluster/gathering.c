@@ -24,10 +24,11 @@ enum cluster_start gathering_judge(const struct image *img, int expected)
     }
     if (serving == 0)
         return CLUSTER_NOBODY_SERVES;
-    /* The first topics should be spread over all brokers. Later, most brokers are enough to give
-     * the partitions their leaders. */
-    bool is_new = img->topics_count == 0;
-    bool awaits = (is_new && serving + down < expected) || 2 * serving < img->brokers_count;
+    /* A broker that is starting may be the controller a moment later, and some clients only know
+     * the brokers of their first answer. The first topics should also be spread over brokers that
+     * have not registered yet. Most brokers are needed to give the partitions their leaders. */
+    int coming = MAX(img->brokers_count, img->topics_count == 0 ? expected : 0);
+    bool awaits = serving + down < coming || 2 * serving < img->brokers_count;
     return awaits ? CLUSTER_GATHERS : CLUSTER_STARTED;
 }
 

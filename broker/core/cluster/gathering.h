@@ -6,7 +6,7 @@
  *   no broker serves -> some do, and others are awaited -> the node has started
  *   without a limit     for GATHERING_MS at most
  *
- * A node that starts beside a cluster that serves awaits nobody. All functions are pure.
+ * Beside a cluster that serves, only brokers that are starting are awaited. All functions are pure.
  */
 #pragma once
 

@@ -134,6 +134,23 @@ TEST(only_what_the_list_names_can_differ)
     kit_deinit(&k);
 }
 
+/* kafka-python fails if a later answer names a controller that its first one did not list. */
+TEST(a_broker_that_is_starting_is_awaited_and_a_dead_one_is_not)
+{
+    struct kit k;
+    kit_init(&k);
+    kit_level(&k, LEVEL_NOW);
+    kit_brokers(&k, 3);
+    assert_int_equal(kit_topic(&k, "a", 1, 3), ERR_NONE);
+    assert_int_equal(KIT_FENCE(&k, 1), ERR_NONE);
+    assert_int_equal(gathering_judge(kit_image(&k), 3), CLUSTER_STARTED);
+    assert_int_equal(kit_register(&k, 1, 2, -1, NULL), ERR_NONE);
+    assert_int_equal(gathering_judge(kit_image(&k), 3), CLUSTER_GATHERS);
+    assert_int_equal(KIT_UNFENCE(&k, 1), ERR_NONE);
+    assert_int_equal(gathering_judge(kit_image(&k), 3), CLUSTER_STARTED);
+    kit_deinit(&k);
+}
+
 TEST(only_a_cluster_without_topics_awaits_brokers_that_never_came)
 {
     struct kit k;
