@@ -270,7 +270,8 @@ enum error_code partition_read_within(struct partition *p, int64_t offset,
 /* For ListOffsets. `timestamp` is >= 0, or one of Kafka's special values: -1 latest, -2 earliest,
  * -3 max timestamp, -4 earliest local, -5 latest tiered (there is none). A new leader does not know
  * the latest committed offset until its high watermark has reached the start of its epoch; until
- * then the error is ERR_OFFSET_NOT_AVAILABLE. *offset is -1 when there is no such record. */
+ * then the error is ERR_OFFSET_NOT_AVAILABLE. A sealed leader answers so until all its records are
+ * committed. *offset is -1 when there is no such record. */
 enum error_code partition_list_offset(struct partition *p, int64_t timestamp,
                                       enum partition_read_upto upto, int64_t *offset,
                                       int64_t *record_timestamp, int32_t *leader_epoch) MUST_CHECK;
