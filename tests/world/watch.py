@@ -1,15 +1,17 @@
-"""Asks the nodes where the replicas are, and which are in sync."""
+"""Asks the nodes where the replicas are, which are in sync, and who votes."""
 import threading
 import time
 from collections.abc import Callable
 from struct import pack
 from typing import NamedTuple, TypeVar
 
-from clients.wire import Api, Connection, Lost, Reader
+from clients.wire import Api, Connection, Lost, Reader, compact_array, compact_string
 from nodes import BROKER_PORT, Cluster
 from story import Partition, Placement
 
 METADATA = Api("Metadata", 3, 5)
+DESCRIBE_QUORUM = Api("DescribeQuorum", 55, 0, True)
+QUORUM = compact_array([compact_string("__cluster_metadata") + compact_array([pack(">i", 0)])])
 LOOK_S = 0.5
 
 Found = TypeVar("Found")
@@ -59,26 +61,41 @@ def _read(answer: Reader) -> View:
     return View(sorted(brokers), controller, partitions)
 
 
+def _read_voters(answer: Reader) -> list[int]:
+    answer.take(">h")
+    for _ in answer.structures():
+        answer.string()
+        for _ in answer.structures():
+            answer.take(">ihiiq")
+            return [answer.take(">iq")[0] for _ in answer.structures()]
+    return []
+
+
 class Watch:
     def __init__(self, cluster: Cluster) -> None:
         self.cluster, self.story = cluster, cluster.story
         self.connections: dict[int, Connection] = {}
         self.views: dict[bytes, View] = {}  # most answers are the same
         self.latest = View([], -1, {})
+        self.voters: list[int] = []
         self.lock = threading.Lock()
 
-    def view(self, node: int) -> View | None:
+    def _ask(self, node: int, api: Api, body: bytes) -> Reader | None:
         with self.lock:
             try:
                 if node not in self.connections:
                     address = self.cluster.place.address(node), BROKER_PORT
                     self.connections[node] = Connection(address, "watch")
-                self.connections[node].send(METADATA, pack(">ib", -1, 0), _give_up)
-                answer = self.connections[node].receive(METADATA, _give_up)
+                self.connections[node].send(api, body, _give_up)
+                return self.connections[node].receive(api, _give_up)
             except Lost:
                 if node in self.connections:
                     self.connections.pop(node).close()
                 return None
+
+    def view(self, node: int) -> View | None:
+        if not (answer := self._ask(node, METADATA, pack(">ib", -1, 0))):
+            return None
         if (data := answer.data[answer.at:]) not in self.views:
             self.views[data] = _read(answer)
         self.latest = self.views[data]
@@ -100,6 +117,11 @@ class Watch:
             view = self.view(node)
             if not view or view.brokers != members or view.behind():
                 return False
+        # A node that has lost its disks gets its vote back last.
+        answer = self._ask(self.latest.controller, DESCRIBE_QUORUM, QUORUM)
+        self.voters = _read_voters(answer) if answer else []
+        if len(self.voters) < self.cluster.plan.voters:
+            return False
         self.story.whole_at.append(time.monotonic())
         return True
 
@@ -123,4 +145,4 @@ class Watch:
         behind = [f"{topic}-{index} has {state}"
                   for (topic, index), state in self.latest.behind().items()]
         return (f"brokers {self.latest.brokers} of {sorted(self.cluster.members)}; "
-                + "; ".join(behind[:3]))
+                f"voters {self.voters}; " + "; ".join(behind[:3]))
