@@ -67,10 +67,10 @@ static bool never_waits(const struct request *req) ON(NET)
  * report on the cluster call themselves version 1, as all commands of earlier releases do. */
 static bool awaits_start(const struct request *req) ON(NET)
 {
-    enum cluster_start start = atomic_load(&req->parts->self->cluster_start);
-    if (start != CLUSTER_NOBODY_SERVES)
-        return start == CLUSTER_GATHERS;
-    return strcmp(req->conn->software_name, "millrace-cli") != 0 ||
+    const struct self *self = req->parts->self;
+    if (atomic_load(&self->cluster_start) == CLUSTER_STARTED)
+        return false;
+    return !atomic_load(&self->fenced) || strcmp(req->conn->software_name, "millrace-cli") != 0 ||
            strcmp(req->conn->software_version, "1") != 0 || handler_administers(req->handler);
 }
 

@@ -112,13 +112,14 @@ def test_c16_clients_of_a_single_recovering_node_wait_until_it_is_done(make_clus
     assert consume(cluster.bootstrap(), topic, 2) == [b"before", b"after"]
 
 
-def test_doctor_does_not_blame_the_disk_of_a_node_that_loads_its_logs(make_cluster):
-    cluster = make_cluster(1)
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_doctor_does_not_blame_the_disk_of_a_node_that_loads_its_logs(make_cluster, nodes):
+    cluster = make_cluster(nodes)
     cluster.create_topic("loading", replicas=1)
     cluster.kill(1)
     with held_up(cluster, 1):
         start_loading(cluster, 1)
-        done = run_program("doctor", "-b", cluster.bootstrap())
+        done = run_program("doctor", "-b", cluster.address(nodes))
     assert done.returncode == 1
     assert "broker 1 is still loading its logs" in done.stdout and "cannot use" not in done.stdout
 
