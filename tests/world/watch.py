@@ -77,7 +77,7 @@ class Watch:
         self.connections: dict[int, Connection] = {}
         self.views: dict[bytes, View] = {}  # most answers are the same
         self.latest = View([], -1, {})
-        self.voters: list[int] = []
+        self.voters: list[int] | None = None  # they are asked for when all else is whole
         self.lock = threading.Lock()
 
     def _ask(self, node: int, api: Api, body: bytes) -> Reader | None:
@@ -113,14 +113,15 @@ class Watch:
 
     def is_whole(self) -> bool:
         members = sorted(self.cluster.members)
+        self.voters = None
         for node in members:
             view = self.view(node)
             if not view or view.brokers != members or view.behind():
                 return False
         # A node that has lost its disks gets its vote back last.
-        answer = self._ask(self.latest.controller, DESCRIBE_QUORUM, QUORUM)
-        self.voters = _read_voters(answer) if answer else []
-        if len(self.voters) < self.cluster.plan.voters:
+        answer = self._ask(members[0], DESCRIBE_QUORUM, QUORUM)
+        self.voters = voters = _read_voters(answer) if answer else []
+        if len(voters) < self.cluster.plan.voters:
             return False
         self.story.whole_at.append(time.monotonic())
         return True
@@ -144,5 +145,7 @@ class Watch:
     def trouble(self) -> str:
         behind = [f"{topic}-{index} has {state}"
                   for (topic, index), state in self.latest.behind().items()]
+        if self.voters is not None:
+            return f"only the nodes {self.voters} vote"
         return (f"brokers {self.latest.brokers} of {sorted(self.cluster.members)}; "
-                f"voters {self.voters}; " + "; ".join(behind[:3]))
+                + "; ".join(behind[:3]))
