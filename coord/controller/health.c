@@ -150,6 +150,12 @@ static void metadata_judge(const struct health_view *v, const struct health_brok
 
 /* --- Links --- */
 
+/* Every cut ends with one packet that is sent again. So one loss is no sign of a bad link. */
+static bool keeps_losing(const struct health_link *link)
+{
+    return link->losses >= HEALTH_LOSSES / 2;
+}
+
 /* What happened while one end was away says nothing about the link. */
 static struct health_link link_of(const struct health_broker *from, const struct health_broker *to)
 {
@@ -169,7 +175,7 @@ static int signs_of(const struct health_view *v, const struct health_broker *b)
     FOR_EACH (peer, v->brokers, v->count) {
         struct health_link both[] = {link_of(b, peer), link_of(peer, b)};
         FOR_EACH (link, both, 2)
-            signs += link->silent_ms >= SUSPECT_MS ? 2 * v->count : link->losses > 0;
+            signs += link->silent_ms >= SUSPECT_MS ? 2 * v->count : keeps_losing(link);
     }
     return signs;
 }
@@ -202,7 +208,7 @@ static bool links_judge(const struct health_view *v, const struct health_broker 
         lossy += outward.losses + inward.losses >= HEALTH_LOSSES;
         bool other = false;
         FOR_EACH (link, peer->links, peer->links_count)
-            other |= peer != b && link->peer != b->node_id && link->losses >= HEALTH_LOSSES / 2;
+            other |= peer != b && link->peer != b->node_id && keeps_losing(link);
         elsewhere += other;
         if (outward.silent_ms >= v->stall_ms && !target_is_blamed(v, b, peer))
             find(out, DEMOTION_STUCK, HEALTH_ALL_FOLDERS, "it cannot reach broker %d",

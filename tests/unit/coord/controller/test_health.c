@@ -316,9 +316,26 @@ KIT_TEST(a_link_that_is_cut_both_ways_costs_one_broker)
 KIT_TEST(a_broker_that_nobody_reaches_is_blamed_although_another_has_lost_packets)
 {
     struct world *w = *state;
-    w->of[2].losses[1] = w->of[1].losses[2] = w->of[3].losses[2] = 1;
+    w->of[2].losses[1] = w->of[1].losses[2] = w->of[3].losses[2] = 2;
     w->of[1].cut_ms[3] = w->of[2].cut_ms[3] = w->now_ms;
     assert_string_equal(after(w, 2000), ",,unreached");
+}
+
+/* The other links to broker 2 are not known to be silent yet. */
+KIT_TEST(the_packet_that_an_earlier_cut_has_lost_does_not_blame_a_broker)
+{
+    struct world *w = *state;
+    w->of[1].losses[3] = w->of[3].losses[1] = 1;
+    w->of[3].cut_ms[2] = w->now_ms;
+    assert_string_equal(after(w, 2000), ",unreached,");
+}
+
+KIT_TEST(the_end_of_a_silent_link_that_keeps_losing_packets_is_blamed)
+{
+    struct world *w = *state;
+    w->of[1].losses[3] = 2;
+    w->of[3].cut_ms[2] = w->now_ms;
+    assert_string_equal(after(w, 2000), ",,stuck");
 }
 
 KIT_TEST(lost_packets_demote_the_broker_that_all_bad_links_share)
