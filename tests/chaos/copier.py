@@ -24,9 +24,6 @@ TRANSACTION_S = 0.2  # how long records are collected for one transaction
 TIMEOUT_MS = 10000
 STUCK_S = 15
 ABORTED, REPLACED = 0.1, 0.05
-# After max.poll.interval.ms, librdkafka's consumer protocol starts its backoff anew at every poll.
-# If failed heartbeats have made that longer than the time between polls, it never joins again.
-SHORT_BACKOFF = {"retry.backoff.ms": 20, "retry.backoff.max.ms": 20}
 
 
 class Copier(threading.Thread):
@@ -42,7 +39,7 @@ class Copier(threading.Thread):
             **copy.common, "group.id": copy.group, "enable.auto.commit": False,
             "auto.offset.reset": "error", "max.poll.interval.ms": 10000 * SLOWER,
             "isolation.level": "read_committed",
-            **({**MODERN, **SHORT_BACKOFF} if copy.modern else CLASSIC)})
+            **(MODERN if copy.modern else CLASSIC)})
 
     def _subscribe(self):
         self.consumer.subscribe([self.copy.source], on_revoke=self._on_revoke,

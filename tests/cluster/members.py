@@ -13,7 +13,10 @@ from raw.wire import Closed, Connection
 COMMIT_EVERY_S = 0.2
 END_S = 200  # longer than three tries of a request, with socket.timeout.ms each
 CLASSIC = {"session.timeout.ms": 6000 * SLOWER, "heartbeat.interval.ms": 500}
-MODERN = {"group.protocol": "consumer"}  # KIP-848: the broker sets the timeouts
+# KIP-848: the broker sets the timeouts. In some states, librdkafka starts the backoff of its next
+# heartbeat anew at every commit or poll. If failed heartbeats have made the backoff longer than the
+# time between those, it never sends one again, and never learns that it was removed.
+MODERN = {"group.protocol": "consumer", "retry.backoff.ms": 20, "retry.backoff.max.ms": 20}
 MOVED = (14, 15, 16)  # coordinator is loading, not available, or another node
 
 
