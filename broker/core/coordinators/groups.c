@@ -82,6 +82,15 @@ static void slot_follow(struct groups *gs, struct group_slot *slot, const struct
     slot->settled = false;
 }
 
+/* Requests note a lost lease, too, because it may be back before the next tick. */
+static bool check_lease(struct groups *gs)
+{
+    bool has = self_has_lease(gs->parts.self);
+    if (!has)
+        atomic_store(&gs->lapsed, true);
+    return has;
+}
+
 enum error_code group_slot_check(struct groups *gs, struct group_slot *slot)
 {
     struct image *img = quorum_image(gs->parts.quorum);
@@ -89,7 +98,7 @@ enum error_code group_slot_check(struct groups *gs, struct group_slot *slot)
         return ERR_COORDINATOR_NOT_AVAILABLE;
     slot_follow(gs, slot, img);
     image_unref(img);
-    if (!slot->ours || !self_has_lease(gs->parts.self) || atomic_load(&gs->parts.self->resigned))
+    if (!slot->ours || !check_lease(gs) || atomic_load(&gs->parts.self->resigned))
         return ERR_NOT_COORDINATOR;
     return slot->settled ? ERR_NONE : ERR_COORDINATOR_LOAD_IN_PROGRESS;
 }
@@ -439,13 +448,11 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     atomic_store(&gs->armed_ms, GROUP_NEVER);
     if (atomic_load(&gs->stopped))
         return;
-    if (!self_has_lease(gs->parts.self)) {
-        gs->lapsed = true;
+    if (!check_lease(gs)) {
         timer_set(gs, now_ms + LEASE_RETRY_MS);
         return;
     }
-    bool revive = gs->lapsed || late;
-    gs->lapsed = false;
+    bool revive = atomic_exchange(&gs->lapsed, false) || late;
     int64_t due_ms = groups_expire(gs, now_ms);
     FOR_EACH (slot, gs->slots, COORDINATOR_SLOTS) {
         mutex_lock(&slot->lock);

@@ -53,12 +53,12 @@ struct groups {
     struct services parts; /* constant */
     struct group_slot slots[COORDINATOR_SLOTS];
     _Atomic int64_t armed_ms;  /* when the timer fires */
+    _Atomic bool lapsed;       /* the lease was missed since the last tick */
     _Atomic bool follow_asked; /* follow() will run soon */
     _Atomic bool stopped;
     /* for `parts.thread` only */
     struct event *timer;
     struct takeover *takeover;
-    bool lapsed;           /* the lease was lost since the last tick */
     struct expiry *expiry; /* the search for expired offsets that is under way */
     int64_t expiry_due_ms; /* when the next one starts */
 };

@@ -1,4 +1,6 @@
 """A coordinator whose lease has ended keeps requests waiting for the next one."""
+import time
+
 from millrace_cluster import until
 from raw import groups, wire
 
@@ -46,3 +48,22 @@ def test_who_leaves_or_deletes_a_group_need_not_ask_twice(make_cluster):
             cluster.resume(node)
         assert second.receive(wire.LEAVE_GROUP, 0, left).i16() == 0
         assert groups.delete_group(conn, "unwanted") == 0
+
+
+def test_a_member_whose_heartbeats_were_refused_stays(make_cluster):
+    """The lease is back before the member's session would end."""
+    session_s = 30
+    cluster = make_cluster(3, **SETTINGS, broker_session_timeout_ms=6000)
+    coordinator = until(lambda: cluster.coordinator("patient"), what="a coordinator")
+    others = [n for n in cluster.ids() if n != coordinator]
+    with cluster.connect(coordinator) as conn:
+        me = groups.join_fully(conn, "patient", session_ms=1000 * session_s, rebalance_ms=300000)
+        assert groups.sync_group(conn, "patient", me.generation, me.member).error == 0
+        for node in others:
+            cluster.pause(node)
+        time.sleep(session_s / 2)
+        assert groups.heartbeat(conn, "patient", me.generation, me.member) == NOT_COORDINATOR
+        for node in others:
+            cluster.resume(node)
+        time.sleep(0.75 * session_s)
+        assert groups.heartbeat(conn, "patient", me.generation, me.member) == 0
