@@ -38,7 +38,8 @@ struct writer {
     struct costs costs;
     int64_t quickest_us; /* of the disk's recent syncs, when the last flush of segments ended */
     bool started, stopping;
-    bool demanded; /* the journal is being opened, and flushes wait for it */
+    bool demanded; /* the journal is being opened */
+    bool awaited;  /* and flushes wait for that */
     pthread_t thread;
 
     /* Only for the thread. */
@@ -272,7 +273,7 @@ static void writer_run(void *arg)
         if (demanded) { /* there is no journal yet */
             open_journal(w);
             mutex_lock(&w->lock);
-            w->demanded = false;
+            w->demanded = w->awaited = false;
             list_splice(&waiting, &w->queue);
             mutex_unlock(&w->lock);
         }
@@ -306,16 +307,20 @@ static void demand(struct writer *w) HOLDS(w->lock)
     rest_cut(&w->rest);
 }
 
+/* Opening takes as long as seven syncs. So flushes go on beside it, unless a crowd of them would
+ * need many more. */
 static bool takes_flush(struct writer *w, const struct log *log) HOLDS(w->lock)
 {
     if (w->stopping || w->journal != NULL)
         return !w->stopping && !journal_is_broken(w->journal);
     w->demand.waiting += log_has_new_files(log) ? FILE_SYNCS : 1;
+    int32_t wanted = w->dir->owner->options.journal.after_flushes;
+    bool crowded = w->demand.waiting >= wanted;
     if (!w->demanded &&
-        ring_is_demanded(&w->demand, costs_weight(w->quickest_us),
-                         w->dir->owner->options.journal.after_flushes, clock_monotonic_ms()))
+        ring_is_demanded(&w->demand, costs_weight(w->quickest_us), wanted, clock_monotonic_ms()))
         demand(w);
-    return w->demanded;
+    w->awaited |= w->demanded && crowded;
+    return w->awaited;
 }
 
 bool writer_take(struct writer *w, struct replica_entry *e)

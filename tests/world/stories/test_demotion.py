@@ -7,6 +7,7 @@ import time
 import pytest
 
 from commands import command
+from judge import ONE_HARM_S
 from load import Load
 from messages import ask
 from millrace_cluster import until
@@ -52,7 +53,7 @@ def writing(cluster, topic):
     """All partitions still take writes at the end, and have each record once."""
     with Load(cluster.bootstrap(), topic, PARTITIONS, rate=30) as load:
         load.await_acks()
-        yield
+        yield load
         load.await_acks(time.monotonic(), 5)
     load.check(cluster.bootstrap())
 
@@ -92,6 +93,23 @@ def test_slowness_shrinks_no_isr_below_its_minimum_or_below_two(cluster, replica
         slow_down(cluster, [node], 50)
         until(lambda: has_left(cluster, node), 5, "its leaving where it may")
         stays_whole(cluster, "tight", replicas)
+
+
+@pytest.mark.parametrize("journal", ["not_yet", "begun"])
+@pytest.mark.parametrize("victim", ["broker", "controller"])
+def test_a_very_slow_disk_stops_librdkafka_for_at_most_five_seconds(make_cluster, victim, journal):
+    """It sends nothing to a new leader until the former one has answered all its requests."""
+    cluster = make_cluster(3, **({"log_journal_after_flushes": 0} if journal == "begun" else {}))
+    node = cluster.controller() if victim == "controller" else plain_brokers(cluster)[0]
+    with busy(cluster) as load:
+        time.sleep(3)
+        assert bool(logged(cluster, "journal begun")) == (journal == "begun")
+        began_s = time.monotonic()
+        slow_down(cluster, [node], 900)
+        time.sleep(CALM_S)
+        _, gap_s = load.longest_gap(began_s, time.monotonic())
+        assert gap_s <= ONE_HARM_S
+        assert has_left(cluster, node)
 
 
 def fill(cluster, topic, megabytes):
