@@ -199,6 +199,26 @@ void isr_advance_watermark(struct partition *p, int64_t now_ms, struct partition
     partition_raise_watermark(p, end, fx);
 }
 
+/* The change that replaces a leader may also shrink the ISR, and that counts like any other shrink.
+ * So a leader that goes for its slow disk acknowledges what the others have confirmed. Otherwise it
+ * would learn that as a follower, after its own flush, and its producers would wait for that disk.
+ * If it has missed a change, a member may have lost its disk since it confirmed. */
+void isr_advance_at_end(struct partition *p, const struct partition_state *next,
+                        struct partition_effects *fx)
+{
+    if (next->partition_epoch != p->state.partition_epoch + 1 ||
+        next->isr_count < MAX(MIN(p->config.min_insync_replicas, p->state.replicas_count), 1))
+        return;
+    int64_t end = log_end_offset(p->log);
+    FOR_EACH (member, next->isr, next->isr_count) {
+        if (!in_isr(p, *member))
+            return;
+        end = MIN(end, *member == p->node_id ? partition_durable_end_offset(p)
+                                             : isr_find_follower(p, *member)->end_offset);
+    }
+    partition_raise_watermark(p, end, fx);
+}
+
 bool partition_is_replicated(const struct partition *p)
 {
     if (p->role != PARTITION_LEADER)

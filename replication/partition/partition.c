@@ -138,6 +138,8 @@ enum error_code partition_apply(struct partition *p, const struct partition_stat
         return ERR_NONE;
     }
 
+    if (p->role == PARTITION_LEADER && state->leader != p->node_id)
+        isr_advance_at_end(p, state, fx);
     struct partition_state before = p->state;
     p->state = *state;
     p->state.tier = (struct partition_tier){0};

@@ -170,6 +170,9 @@ void isr_note_fetch(struct partition *p, struct follower *f, const struct follow
                     int64_t now_ms);
 /* Raises the high watermark as far as the maximal ISR allows. */
 void isr_advance_watermark(struct partition *p, int64_t now_ms, struct partition_effects *fx);
+/* Its last advance, before `next` takes the leadership away. */
+void isr_advance_at_end(struct partition *p, const struct partition_state *next,
+                        struct partition_effects *fx);
 /* Proposes to add a follower to the ISR, if the follower is in sync and no proposal is
  * unsettled. */
 void isr_expand(struct partition *p, const struct follower *f, int64_t now_ms,

@@ -69,6 +69,53 @@ LOG_TEST(watermark_waits_for_every_member_and_for_the_disk)
     partition_free(p);
 }
 
+/* Node 1 leads, and has three records that it has not flushed. Node 2 has confirmed all of them,
+ * and node 3 two. Returns the watermark after node 2 has taken over. */
+static int64_t watermark_of_replaced(int isr_before, int32_t changes, int isr_after,
+                                     int32_t min_isr)
+{
+    struct partition *p = partition_open(min_isr);
+    struct partition_effects fx = {0};
+    struct partition_state s = state_of(1, 3, 1, isr_before);
+    struct partition_state next = state_of(2, 4, 1 + changes, isr_after);
+    memcpy(next.isr, (int32_t[]){2, 3, 1}, 3 * sizeof(int32_t));
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    for (int i = 0; i < 3; i++)
+        assert_int_equal(produce(p, -1), ERR_NONE);
+    assert_int_equal(fetched(p, 2, 3, 3, &fx), ERR_NONE);
+    assert_int_equal(fetched(p, 3, 3, 2, &fx), ERR_NONE);
+    assert_int_equal(partition_apply(p, &next, 11, &fx), ERR_NONE);
+    int64_t watermark = partition_high_watermark(p);
+    assert_int_equal(fx.watermark_advanced, watermark > 0);
+    partition_free(p);
+    return watermark;
+}
+
+LOG_TEST(a_replaced_leader_outside_the_isr_does_not_wait_for_its_disk)
+{
+    assert_int_equal(watermark_of_replaced(3, 1, 2, 2), 2);
+}
+
+LOG_TEST(a_replaced_leader_within_the_isr_waits_for_its_disk)
+{
+    assert_int_equal(watermark_of_replaced(3, 1, 3, 2), 0);
+}
+
+LOG_TEST(a_replaced_leader_commits_nothing_with_too_few_members)
+{
+    assert_int_equal(watermark_of_replaced(3, 1, 1, 2), 0);
+}
+
+LOG_TEST(a_replaced_leader_commits_nothing_if_it_has_missed_a_change)
+{
+    assert_int_equal(watermark_of_replaced(3, 2, 2, 2), 0);
+}
+
+LOG_TEST(a_replaced_leader_commits_nothing_after_an_unclean_election)
+{
+    assert_int_equal(watermark_of_replaced(1, 1, 1, 1), 0);
+}
+
 LOG_TEST(a_fetch_of_another_epoch_proves_nothing)
 {
     struct partition *p = partition_open(1);
