@@ -206,8 +206,8 @@ void isr_advance_watermark(struct partition *p, int64_t now_ms, struct partition
 void isr_advance_at_end(struct partition *p, const struct partition_state *next,
                         struct partition_effects *fx)
 {
-    if (next->partition_epoch != p->state.partition_epoch + 1 ||
-        next->isr_count < MAX(MIN(p->config.min_insync_replicas, p->state.replicas_count), 1))
+    if (next->leader < 0 || next->partition_epoch != p->state.partition_epoch + 1 ||
+        next->isr_count < MIN(p->config.min_insync_replicas, p->state.replicas_count))
         return;
     int64_t end = log_end_offset(p->log);
     FOR_EACH (member, next->isr, next->isr_count) {

@@ -116,6 +116,21 @@ LOG_TEST(a_replaced_leader_commits_nothing_after_an_unclean_election)
     assert_int_equal(watermark_of_replaced(1, 1, 1, 1), 0);
 }
 
+/* Without a leader, replicas stay eligible although min.insync.replicas was lowered. */
+LOG_TEST(a_leader_that_nobody_replaces_commits_nothing)
+{
+    struct partition *p = partition_open(2);
+    struct partition_effects fx = {0};
+    struct partition_state s = state_of(1, 3, 1, 1), next = state_of(-1, 4, 2, 1);
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    assert_int_equal(produce(p, 1), ERR_NONE);
+    assert_int_equal(flush(partition_log(p)), ERR_NONE);
+    p->config.min_insync_replicas = 1;
+    assert_int_equal(partition_apply(p, &next, 11, &fx), ERR_NONE);
+    assert_int_equal(partition_high_watermark(p), 0);
+    partition_free(p);
+}
+
 LOG_TEST(a_fetch_of_another_epoch_proves_nothing)
 {
     struct partition *p = partition_open(1);
