@@ -86,8 +86,8 @@ static void slot_follow(struct groups *gs, struct group_slot *slot, const struct
 static bool check_lease(struct groups *gs)
 {
     bool has = self_has_lease(gs->parts.self);
-    if (!has)
-        atomic_store(&gs->lapsed, true);
+    if (!has && !atomic_exchange(&gs->lapsed, true))
+        arm(gs, clock_monotonic_ms());
     return has;
 }
 
@@ -353,7 +353,7 @@ static void timer_set(struct groups *gs, int64_t due_ms)
 static void rearm(void *arg)
 {
     struct groups *gs = arg;
-    int64_t due_ms = gs->expiry_due_ms;
+    int64_t due_ms = atomic_load(&gs->lapsed) ? 0 : gs->expiry_due_ms;
     if (gs->timer == NULL || atomic_load(&gs->stopped))
         return;
     FOR_EACH (slot, gs->slots, COORDINATOR_SLOTS) {

@@ -1,11 +1,13 @@
 """A coordinator whose lease has ended keeps requests waiting for the next one."""
 import time
 
+import pytest
+
 from millrace_cluster import until
 from raw import groups, wire
 
 SETTINGS = {"group_initial_rebalance_delay_ms": 0}
-NOT_COORDINATOR = 16
+NOT_COORDINATOR, UNKNOWN_MEMBER_ID = 16, 25
 
 
 def test_who_asks_a_coordinator_without_lease_is_answered_when_it_has_one_again(make_cluster):
@@ -50,8 +52,9 @@ def test_who_leaves_or_deletes_a_group_need_not_ask_twice(make_cluster):
         assert groups.delete_group(conn, "unwanted") == 0
 
 
-def test_a_member_whose_heartbeats_were_refused_stays(make_cluster):
-    """The lease is back before the member's session would end."""
+@pytest.mark.parametrize("sessions, answer", [(0.75, 0), (1.25, UNKNOWN_MEMBER_ID)])
+def test_a_session_begins_anew_when_the_lease_is_back(make_cluster, sessions, answer):
+    """The coordinator has refused a heartbeat, and has its lease again before the session ends."""
     session_s = 30
     cluster = make_cluster(3, **SETTINGS, broker_session_timeout_ms=6000)
     coordinator = until(lambda: cluster.coordinator("patient"), what="a coordinator")
@@ -65,5 +68,5 @@ def test_a_member_whose_heartbeats_were_refused_stays(make_cluster):
         assert groups.heartbeat(conn, "patient", me.generation, me.member) == NOT_COORDINATOR
         for node in others:
             cluster.resume(node)
-        time.sleep(0.75 * session_s)
-        assert groups.heartbeat(conn, "patient", me.generation, me.member) == 0
+        time.sleep(sessions * session_s)
+        assert groups.heartbeat(conn, "patient", me.generation, me.member) == answer
