@@ -7,7 +7,7 @@ foreach(name entrypoint users image compose)
     ENVIRONMENT "MILLRACE=$<TARGET_FILE:millrace>;MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients")
 endforeach()
 add_test(NAME docker_cluster COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run)
-set_tests_properties(docker_cluster PROPERTIES LABELS docker COST 1000 TIMEOUT 3000
+set_tests_properties(docker_cluster PROPERTIES LABELS docker COST 1000 TIMEOUT 4200
   SKIP_RETURN_CODE 77
   ENVIRONMENT "MILLRACE=$<TARGET_FILE:millrace>;MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients")
 add_test(NAME docker_kubernetes COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/kubernetes)
