@@ -342,8 +342,10 @@ void writer_resume(struct writer *w)
 {
     mutex_lock(&w->lock);
     if (w->dir->had_journal && w->dir->owner->options.journal.bytes > 0 && w->journal == NULL &&
-        !w->stopping)
+        !w->stopping) {
         demand(w);
+        w->awaited = w->demanded; /* the first flush of each log would need several syncs */
+    }
     mutex_unlock(&w->lock);
 }
 
