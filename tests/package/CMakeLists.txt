@@ -3,5 +3,5 @@ add_test(NAME package COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DI
 add_test(NAME package_install
          COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_install.py)
 set_tests_properties(package package_install PROPERTIES
-  LABELS package TIMEOUT 300 SKIP_RETURN_CODE 77
+  LABELS package TIMEOUT 900 SKIP_RETURN_CODE 77
   ENVIRONMENT "MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}")

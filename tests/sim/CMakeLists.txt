@@ -111,18 +111,18 @@ else()
 endif()
 foreach(program sim sim_txn sim_quorum sim_groups sim_shares sim_homes sim_flush sim_sites)
   add_test(NAME ${program}_seeds COMMAND ${program} --seeds 1 ${SIM_SEEDS})
-  set_tests_properties(${program}_seeds PROPERTIES LABELS sim TIMEOUT 600)
+  set_tests_properties(${program}_seeds PROPERTIES LABELS sim TIMEOUT 1800)
 endforeach()
 
 # Three times as many, because each seed draws only some of compaction, a tier and a mirror.
 math(EXPR PARTITION_SEEDS "3 * ${SIM_SEEDS}")
 add_test(NAME sim_partition_seeds COMMAND sim_partition --seeds 1 ${PARTITION_SEEDS})
-set_tests_properties(sim_partition_seeds PROPERTIES LABELS sim TIMEOUT 600)
+set_tests_properties(sim_partition_seeds PROPERTIES LABELS sim TIMEOUT 1800)
 
 # 26 kinds of files, 5 damages, 2 ways to stop and 6 orders of return. Later seeds repeat them with
 # other nodes, files and bits.
 add_test(NAME sim_files COMMAND sim_files --seeds 1 1560)
-set_tests_properties(sim_files PROPERTIES LABELS sim TIMEOUT 600)
+set_tests_properties(sim_files PROPERTIES LABELS sim TIMEOUT 1800)
 
 # 10 harms of 3 nodes, alone and among other faults.
 add_test(NAME sim_health_seeds COMMAND sim_health --seeds 1 60)

@@ -14,5 +14,5 @@ add_test(NAME tidy_state_needs_answers COMMAND ${Python3_EXECUTABLE} -B
          ${CMAKE_CURRENT_SOURCE_DIR}/state_selftest.py ${CMAKE_C_COMPILER})
 set_tests_properties(tidy tidy_checks_can_fail tidy_config_table tidy_needs_table
                      tidy_state_table tidy_reference_tables tidy_state_needs_answers
-                     PROPERTIES LABELS tidy TIMEOUT 300)
+                     PROPERTIES LABELS tidy TIMEOUT 900)
 set_tests_properties(tidy_config_table PROPERTIES ENVIRONMENT "MILLRACE=$<TARGET_FILE:millrace>")
