@@ -143,9 +143,9 @@ class Watch:
                    for name, size in sizes.items())
 
     def trouble(self) -> str:
+        if self.voters is not None:
+            return f"only the nodes {self.voters} vote" if self.voters else "no voter answers"
         behind = [f"{topic}-{index} has {state}"
                   for (topic, index), state in self.latest.behind().items()]
-        if self.voters is not None:
-            return f"only the nodes {self.voters} vote"
         return (f"brokers {self.latest.brokers} of {sorted(self.cluster.members)}; "
                 + "; ".join(behind[:3]))
