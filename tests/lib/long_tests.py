@@ -27,6 +27,7 @@ LONG = {
     "store_seaweedfs": (1, "MILLRACE_S3=seaweedfs store/run -q test_faults.py test_restore.py"),
     "store_rclone": (1, "MILLRACE_S3=rclone store/run -q test_faults.py test_restore.py"),
     "docker_cluster_long": (2, "docker/run --quick --long"),
+    "docker_spring": (2, "docker/run --quick spring-open spring-secured"),
     "docker_testcontainers": (2, "docker/run --testcontainers"),
     # Other systems.
     "kubernetes_pods": (2, "kubernetes/run pods -q"),

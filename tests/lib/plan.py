@@ -27,8 +27,8 @@ MAIN = ("unit_.*", "sim(_[a-z]+)?_seeds", "sim_files", "sim.*_(found|known_to_fa
 ASKING = re.compile(r"-[RL](?!E$)|--(tests-regex|label-regex|rerun-failed)")
 COMPUTING = {"unit", "sim"}  # labels of tests that are one program of the build
 ONLY_NODES = {"cluster", "chaos", "docker"}  # labels of tests that need only the program
-TARGETS = {"gcc": "all unit_tests", "asan": "unit_tests sim millrace",
-           "tsan": "unit_tests millrace", "clang": "millrace fuzz_targets"}
+TARGETS = {"gcc": "all unit_tests", "asan": "sim millrace", "tsan": "millrace",
+           "clang": "millrace fuzz_targets"}
 TIMES = pathlib.Path(__file__).resolve().parents[1] / "times.txt"
 
 
@@ -56,6 +56,8 @@ def building(build, chosen):
     """The tests that finish the builds, one at a time, and the lines that make others wait."""
     waiting = [test for test in chosen if test.build != "gcc" or not ONLY_NODES & {*test.labels}]
     for order, (name, targets) in enumerate(TARGETS.items()):
+        if any(test.name.startswith(f"{name}_unit_") for test in waiting):
+            targets += " unit_tests"
         if any(test.build == name for test in waiting):
             yield adding(Test(f"build_{name}", ["ninja", "-C", build / name, *targets.split()], [],
                               {"FIXTURES_SETUP": name, "RESOURCE_LOCK": "compiler", "TIMEOUT": 3600,

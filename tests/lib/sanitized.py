@@ -1,7 +1,7 @@
 """The tests that run in the sanitizer builds, for plan.py.
 
 They are the unit tests, the simulation, the fuzz targets, and the tests with nodes in IN_CI. All
-other tests with nodes are long tests there.
+other tests with nodes are long tests there, and so are the unit tests under ThreadSanitizer.
 """
 import pathlib
 import re
@@ -50,7 +50,8 @@ def without_nodes(build, name, plain):
             continue
         if {test.name, *test.labels} & set(WANTED[name]):
             command = built.get(test.name) or [build / name / "not-built"]
-            yield Test(f"{name}_{test.name}", command, [name],
+            labels = [name, "long"] if name == "tsan" else [name]
+            yield Test(f"{name}_{test.name}", command, labels,
                        {"TIMEOUT": 300, "ENVIRONMENT": ENVIRONMENT[name]}, name, test.name)
 
 

@@ -58,7 +58,8 @@ class Plan(unittest.TestCase):
     def test_long_runs_what_all_leaves_out(self):
         in_ci, long = self.chosen("all")[0], self.chosen("long")[0]
         self.assertEqual(long, names_of(self.build, []) - in_ci - self.builds)
-        self.assertLessEqual({"store_garage", "fuzz_node_long", "tsan_cluster_acls"}, long)
+        self.assertLessEqual({"store_garage", "fuzz_node_long", "tsan_cluster_acls",
+                              "tsan_unit_replication_journal"}, long)
         for sanitizer, files in sanitized.IN_CI.items():
             self.assertLessEqual({f"{sanitizer}_{file.replace('/', '_')}" for file in files}, in_ci)
 
