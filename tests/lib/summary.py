@@ -59,7 +59,7 @@ def known_fault(test):
 def left_out(names):
     plain = sorted(name for name in names if not name.startswith(("asan_", "tsan_")))
     more = len(names) - len(plain)
-    words = plain + [f"{more} tests with nodes under a sanitizer"] * (more > 0)
+    words = plain + [f"{more} tests under a sanitizer"] * (more > 0)
     return textwrap.fill("left out (tests/run --long): " + ", ".join(words), 100,
                          subsequent_indent="    ")
 
