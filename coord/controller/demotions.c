@@ -35,7 +35,7 @@ struct watched {
     int64_t slow_ms;             /* it rises while the broker is slow, and falls otherwise */
     bool on_trial;               /* it is slow, but not for long enough */
     int64_t sick_ms;             /* the last time at which its demotion was justified */
-    uint64_t folders;            /* of the last verdict */
+    uint64_t folders;            /* those that the last verdict means; 0: all or none */
     int64_t demote_ms, fence_ms; /* such a command is not proposed before */
 };
 
@@ -118,11 +118,11 @@ static void report_keep(struct watched *w, const struct health_report *r)
     w->partitions = arena_copy(&w->arena, r->partitions);
 }
 
-struct health_advice demotions_hear(struct demotions *d, const struct image *img, int32_t node_id,
+struct health_advice demotions_hear(struct demotions *d, const struct image *img,
+                                    const struct image_broker *b,
                                     const struct health_report *report, int64_t now_ms)
 {
-    const struct image_broker *b = image_find_broker(img, node_id);
-    if (b == NULL || b->starting || level_of(img) < LEVEL_DEMOTIONS)
+    if (b->starting || level_of(img) < LEVEL_DEMOTIONS)
         return (struct health_advice){0};
     struct watched *w = watched_get(d, b, now_ms);
     if (!is_heard(d, w, now_ms)) { /* nobody knows what happened meanwhile */
@@ -130,7 +130,7 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
         w->relieved_index = 0;
         w->log.behind = w->roles.behind = false;
     }
-    if (!image_broker_active(img, node_id))
+    if (!image_broker_active(img, b->node_id))
         w->inactive_ms = now_ms;
     w->heard_ms = now_ms;
     report_keep(w, report);
@@ -138,12 +138,12 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
     w->seen.log_behind_ms =
         progress_note(&w->log, report->log_index, report->committed_index, now_ms);
     w->seen.roles_behind_ms = progress_note(&w->roles, report->roles_index, img->index, now_ms);
-    if (!broker_is_relieved(img, node_id))
+    if (!broker_is_relieved(img, b->node_id))
         w->relieved_index = 0;
     else if (w->relieved_index == 0)
         w->relieved_index = img->index;
     return (struct health_advice){.measure = d->suspect,
-                                  .folders = w->folders == HEALTH_ALL_FOLDERS ? 0 : w->folders,
+                                  .folders = w->folders,
                                   .pauses = w->on_trial,
                                   .no_lease = w->relieved_index > 0 &&
                                               report->roles_index < w->relieved_index};
@@ -189,8 +189,7 @@ static struct image_demotion demotion_due(struct watched *w, struct image_demoti
         has.count = since_ms < DEMOTION_FORGET_MS ? MIN(has.count, 1000) + 1 : 1;
     w->sick_ms = now_ms;
     return (struct image_demotion){(int8_t)v->kind, has.count, slice_from_text(v->cause),
-                                   v->folders == HEALTH_ALL_FOLDERS ? SLICE_NULL : w->partitions,
-                                   v->fails_over};
+                                   w->folders == 0 ? SLICE_NULL : w->partitions, v->fails_over};
 }
 
 /* The figures in a cause change all the time. That is not worth a command. */
@@ -207,8 +206,8 @@ static bool verdict_follow(struct watched *w, const struct image_broker *b,
                            const struct health_verdict *v, int64_t now_ms,
                            struct controller_effects *fx)
 {
-    w->folders = v->folders;
-    if (v->kind != DEMOTION_NONE && v->folders != HEALTH_ALL_FOLDERS && v->folders != w->listed)
+    w->folders = v->folders == HEALTH_ALL_FOLDERS ? 0 : v->folders;
+    if (w->folders != 0 && w->folders != w->listed)
         return false; /* its next report lists the partitions in these folders */
     struct demote_broker c = {{b->node_id, b->epoch}, demotion_due(w, b->demotion, v, now_ms)};
     if (is_same(&c.demotion, &b->demotion) || now_ms < w->demote_ms)

@@ -53,7 +53,8 @@ struct demotions {
  * a broker that takes some time to find it was not away meanwhile. */
 void demotions_begin(struct demotions *d, int64_t now_ms);
 void demotions_deinit(struct demotions *d);
-struct health_advice demotions_hear(struct demotions *d, const struct image *img, int32_t node_id,
+struct health_advice demotions_hear(struct demotions *d, const struct image *img,
+                                    const struct image_broker *b,
                                     const struct health_report *report, int64_t now_ms);
 /* Proposes DEMOTE_BROKER, and FENCE_BROKER for stale brokers. Returns whether a demotion ends. */
 bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms,

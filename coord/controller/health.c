@@ -26,6 +26,7 @@ static void find(struct health_verdict *out, enum demotion_kind kind, uint64_t f
                  const char *format, ...)
 {
     out->folders |= folders;
+    out->suspect = true;
     if (kind <= out->kind)
         return;
     out->kind = kind;
@@ -53,24 +54,18 @@ bool health_folder_hangs(const struct health_folder *f, int64_t stall_ms)
     return !f->failed && (still_ms(f) >= stall_ms || f->stalled_ms >= ONE_FILE_STALLS * stall_ms);
 }
 
-/* All its folders count, because every broker may have one quick and one slow disk. */
-static bool is_quicker(const struct health_broker *b, int64_t than_us, bool proved)
+/* The cost of a broker's slowest folder that takes writes, or -1 if it has none. All folders count,
+ * because every broker may have one quick and one slow disk. An old measurement proves nothing. */
+static int64_t slowest_us(const struct health_broker *b, bool proved)
 {
+    int64_t slowest = -1;
     FOR_EACH (f, b->folders, b->folders_count) {
+        if (f->failed || f->full)
+            continue;
         bool fresh = f->sync_us >= 0 && f->sync_age_ms <= FRESH_MS;
-        if (!f->failed && !f->full && (cost_us(f) > than_us || (proved && !fresh)))
-            return false;
+        slowest = MAX(slowest, proved && !fresh ? INT64_MAX : cost_us(f));
     }
-    return true;
-}
-
-/* A broker without a folder that takes writes says nothing about how quick disks are. */
-static bool can_write(const struct health_broker *b)
-{
-    FOR_EACH (f, b->folders, b->folders_count)
-        if (!f->failed && !f->full)
-            return true;
-    return false;
+    return slowest;
 }
 
 static bool most_are_quicker(const struct health_view *v, const struct health_broker *b,
@@ -78,10 +73,11 @@ static bool most_are_quicker(const struct health_view *v, const struct health_br
 {
     int peers = 0, quicker = 0;
     FOR_EACH (peer, v->brokers, v->count) {
-        if (peer == b || !can_write(peer))
+        int64_t us = slowest_us(peer, proved);
+        if (peer == b || us < 0)
             continue;
         peers++;
-        quicker += is_quicker(peer, than_us, proved);
+        quicker += us <= than_us;
     }
     return 2 * quicker > peers;
 }
@@ -100,11 +96,10 @@ static bool is_slow(const struct health_view *v, const struct health_broker *b,
     return v->judges_slowness && us >= SLOW_US && most_are_quicker(v, b, us / SLOW_FACTOR, proved);
 }
 
-/* Returns whether a folder hangs. */
-static bool folders_judge(const struct health_view *v, const struct health_broker *b,
+static void folders_judge(const struct health_view *v, const struct health_broker *b,
                           struct health_verdict *out)
 {
-    bool hangs = false, any_good = false;
+    bool any_good = false;
     FOR_EACH (f, b->folders, b->folders_count) {
         uint64_t bit = health_folder_bit((int)(f - b->folders));
         struct slice path = slice_of(f->path.data, MIN(f->path.size, (size_t)PATH_SHOWN_MAX));
@@ -114,7 +109,7 @@ static bool folders_judge(const struct health_view *v, const struct health_broke
             find(out, DEMOTION_STUCK, bit, "the disk of the log folder " SLICE_FMT " is full",
                  SLICE_ARG(path));
         } else if (health_folder_hangs(f, v->stall_ms) && stands_alone(v, b, f->stalled_ms)) {
-            hangs = true;
+            out->fails_over = true;
             find(out, DEMOTION_STUCK, bit, "writes or syncs hang in the log folder " SLICE_FMT,
                  SLICE_ARG(path));
         } else if (is_slow(v, b, f, true)) {
@@ -127,22 +122,23 @@ static bool folders_judge(const struct health_view *v, const struct health_broke
             out->suspect |= f->stalled_ms >= SUSPECT_MS || is_slow(v, b, f, false);
         }
     }
-    if (!any_good && out->folders == 0 && b->folders_count > 0)
+    if (any_good || b->folders_count == 0)
+        return;
+    if (out->kind == DEMOTION_NONE)
         find(out, DEMOTION_STUCK, HEALTH_ALL_FOLDERS, "all its log folders have failed");
-    if (!any_good && out->folders != 0)
-        out->folders = HEALTH_ALL_FOLDERS;
-    return hangs;
+    out->folders = HEALTH_ALL_FOLDERS;
 }
 
 /* With a folder that hangs, the cause is known, and producers have waited long enough. */
-static void metadata_judge(const struct health_view *v, const struct health_broker *b, bool hangs,
+static void metadata_judge(const struct health_view *v, const struct health_broker *b,
                            struct health_verdict *out)
 {
     out->suspect |= b->log_behind_ms >= SUSPECT_MS;
-    if (hangs)
+    if (out->fails_over)
         out->stale = MAX(b->log_behind_ms, b->roles_behind_ms) >= v->stall_ms / 4;
     else
         out->stale = b->log_behind_ms >= v->stall_ms && stands_alone(v, b, b->log_behind_ms);
+    out->fails_over |= out->stale;
     if (out->stale)
         find(out, DEMOTION_STUCK, HEALTH_ALL_FOLDERS,
              "it does not receive or cannot store the metadata log");
@@ -194,47 +190,49 @@ static bool target_is_blamed(const struct health_view *v, const struct health_br
     return !both_ways || to->node_id > from->node_id;
 }
 
-/* Returns whether a peer gets no answer from it. */
-static bool links_judge(const struct health_view *v, const struct health_broker *b,
+/* Whether its links to most peers lose packets, while most links between the peers lose none. */
+static bool is_lossy(const struct health_view *v, const struct health_broker *b)
+{
+    int lossy = 0, elsewhere = 0, peers = v->count - 1;
+    FOR_EACH (peer, v->brokers, v->count) {
+        lossy += link_of(b, peer).losses + link_of(peer, b).losses >= HEALTH_LOSSES;
+        bool other = false;
+        FOR_EACH (link, peer->links, peer->links_count)
+            other |= peer != b && link->peer != b->node_id && keeps_losing(link);
+        elsewhere += other;
+    }
+    return lossy >= 2 && 2 * lossy > peers && 2 * elsewhere < peers;
+}
+
+static void links_judge(const struct health_view *v, const struct health_broker *b,
                         struct health_verdict *out)
 {
-    int lossy = 0, elsewhere = 0;
-    bool unreached = false;
+    bool lossy = v->judges_slowness && is_lossy(v, b), unreached = false;
+    if (lossy)
+        find(out, DEMOTION_SLOW, HEALTH_ALL_FOLDERS, "its links to other brokers lose packets");
     FOR_EACH (peer, v->brokers, v->count) {
         struct health_link outward = link_of(b, peer), inward = link_of(peer, b);
         out->suspect |=
             outward.silent_ms >= SUSPECT_MS || (v->judges_slowness && outward.losses > 0);
         unreached |= inward.silent_ms >= SUSPECT_MS;
-        lossy += outward.losses + inward.losses >= HEALTH_LOSSES;
-        bool other = false;
-        FOR_EACH (link, peer->links, peer->links_count)
-            other |= peer != b && link->peer != b->node_id && keeps_losing(link);
-        elsewhere += other;
         if (outward.silent_ms >= v->stall_ms && !target_is_blamed(v, b, peer))
             find(out, DEMOTION_STUCK, HEALTH_ALL_FOLDERS, "it cannot reach broker %d",
                  peer->node_id);
-        if (inward.silent_ms >= v->stall_ms && target_is_blamed(v, peer, b))
+        /* A lossy broker that counted as unreached would go on following, and set the pace. */
+        if (inward.silent_ms >= v->stall_ms && !lossy && target_is_blamed(v, peer, b))
             find(out, DEMOTION_UNREACHED, HEALTH_ALL_FOLDERS, "broker %d cannot reach it",
                  peer->node_id);
     }
-    int peers = v->count - 1;
-    if (!v->judges_slowness || lossy < 2 || 2 * lossy <= peers || 2 * elsewhere >= peers)
-        return unreached;
-    if (out->kind == DEMOTION_UNREACHED) /* it would go on following, and set the pace */
-        out->kind = DEMOTION_NONE;
-    find(out, DEMOTION_SLOW, HEALTH_ALL_FOLDERS, "its links to other brokers lose packets");
-    return unreached;
+    out->fails_over |= unreached && out->kind > DEMOTION_SLOW;
 }
 
 struct health_verdict health_judge(const struct health_view *v, const struct health_broker *b)
 {
-    struct health_verdict out = {0};
     if (v->count < 2) /* nobody could take over */
-        return out;
-    bool hangs = folders_judge(v, b, &out);
-    metadata_judge(v, b, hangs, &out);
-    bool unreached = links_judge(v, b, &out);
-    out.fails_over = out.kind > DEMOTION_SLOW && (hangs || out.stale || unreached);
-    out.suspect |= out.kind != DEMOTION_NONE || b->demoted != DEMOTION_NONE;
+        return (struct health_verdict){0};
+    struct health_verdict out = {.suspect = b->demoted != DEMOTION_NONE};
+    folders_judge(v, b, &out);
+    metadata_judge(v, b, &out);
+    links_judge(v, b, &out);
     return out;
 }

@@ -40,7 +40,8 @@ static void report(struct world *w, int32_t id)
     struct health_report r = {
         folders,           1 + h->two_folders, links, BROKERS, index, index, w->k.index,
         h->advice.folders, buffer_slice(&list)};
-    h->advice = demotions_hear(&w->d, kit_image(&w->k), id, &r, w->now_ms);
+    const struct image *img = kit_image(&w->k);
+    h->advice = demotions_hear(&w->d, img, image_find_broker(img, id), &r, w->now_ms);
     buffer_deinit(&list);
 }
 
