@@ -366,8 +366,9 @@ void conns_disconnect(struct conns *all)
 
 static struct net_thread *thread_of(const struct conn *c)
 {
+    bool sends_aside = output_size(&c->output) > 0 && net_is_side(c->all->parts.net, c->thread);
     bool aside = c->put_off != NULL || (c->side_until_ms != 0 && is_of_client(c) &&
-                                        clock_monotonic_ms() < c->side_until_ms);
+                                        (sends_aside || clock_monotonic_ms() < c->side_until_ms));
     return aside ? net_side_thread(c->all->parts.net, c->turn)
                  : listener_thread(c->listener, c->turn);
 }

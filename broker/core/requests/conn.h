@@ -8,7 +8,7 @@
  *
  * A large request (dispatch.c) is not served on a data thread, where other clients would wait for
  * it. It is put off until the requests before it are answered. Then its connection moves to a side
- * thread, and stays there while it sends such requests.
+ * thread, and stays there while it sends such requests, or has not read their answers.
  */
 #pragma once
 
