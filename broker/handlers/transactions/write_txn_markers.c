@@ -3,6 +3,7 @@
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/request.h"
 #include "broker/node.h"
+#include "proto/base/map.h"
 #include "proto/records.h"
 #include "replication/log/log_txn.h"
 #include "replication/replicas/reads/reads.h"
@@ -72,6 +73,29 @@ static enum error_code write_to(struct request *req, struct slice topic_name, in
     return err;
 }
 
+/* A partition that the list names again gets no second marker and no second answer, as in Kafka. */
+static void topic_write(struct request *req, const struct write_txn_markers_marker *in,
+                        const struct write_txn_markers_topic *t, enum error_code refusal,
+                        struct write_txn_markers_topic_result *out)
+{
+    thread_assert(&NET);
+    struct map named = {0};
+    out->name = t->name;
+    out->partitions = write_txn_markers_partition_array(&req->arena, t->partition_indexes_count);
+    FOR_EACH (index, t->partition_indexes, t->partition_indexes_count) {
+        if (map_put(&named, MAP_KEY(*index), out) != NULL)
+            continue;
+        struct write_txn_markers_partition *o = &out->partitions[out->partitions_count++];
+        o->partition_index = *index;
+        enum error_code err = refusal;
+        if (err == ERR_NONE)
+            err = write_to(req, t->name, *index, in, &o->error_code);
+        if (err != ERR_NONE)
+            o->error_code = (int16_t)err;
+    }
+    map_deinit(&named);
+}
+
 static void marker_write(struct request *req, const struct write_txn_markers_marker *in,
                          enum error_code refusal, struct write_txn_markers_marker_result *out)
 {
@@ -79,22 +103,8 @@ static void marker_write(struct request *req, const struct write_txn_markers_mar
     out->producer_id = in->producer_id;
     out->topics = write_txn_markers_topic_result_array(&req->arena, in->topics_count);
     out->topics_count = in->topics_count;
-    for (int i = 0; i < in->topics_count; i++) {
-        const struct write_txn_markers_topic *t = &in->topics[i];
-        struct write_txn_markers_topic_result *o = &out->topics[i];
-        o->name = t->name;
-        o->partitions = write_txn_markers_partition_array(&req->arena, t->partition_indexes_count);
-        o->partitions_count = t->partition_indexes_count;
-        for (int k = 0; k < t->partition_indexes_count; k++) {
-            o->partitions[k].partition_index = t->partition_indexes[k];
-            enum error_code err = refusal;
-            if (err == ERR_NONE)
-                err = write_to(req, t->name, t->partition_indexes[k], in,
-                               &o->partitions[k].error_code);
-            if (err != ERR_NONE)
-                o->partitions[k].error_code = (int16_t)err;
-        }
-    }
+    for (int i = 0; i < in->topics_count; i++)
+        topic_write(req, in, &in->topics[i], refusal, &out->topics[i]);
 }
 
 static bool role_is_coming(const struct request *req, const struct write_txn_markers_marker *in)

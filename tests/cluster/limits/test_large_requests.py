@@ -120,3 +120,13 @@ def test_the_buffer_of_tls_is_charged_while_a_large_frame_arrives(watched):
         conn.send_bytes(frame[-1:])
         assert conn.receive_frame()
         until(lambda: charged(watched) == 0)
+
+
+def test_a_partition_that_is_named_again_gets_one_marker(watched):
+    with watched.node.as_user("admin") as conn:
+        first = api.produce(conn, "busy", batch([b"x"])).base_offset
+        answer = ask(conn, "WriteTxnMarkers", 1, markers=[{"producer_id": 5, "topics": [
+            {"name": "busy", "partition_indexes": [0, 7] * 2000}]}])
+        results = answer["markers"][0]["topics"][0]["partitions"]
+        assert [(p["partition_index"], p["error_code"]) for p in results] == [(0, 0), (7, 3)]
+        assert api.produce(conn, "busy", batch([b"x"])).base_offset == first + 2
