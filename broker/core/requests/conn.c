@@ -139,6 +139,8 @@ static void on_writable(evutil_socket_t fd, short what, void *arg)
     if (!c->closed && !c->closing && !over_bounds(c))
         reading_set(c, true);
     output_sent(c);
+    if (!c->closed)
+        move_when_quiet(c);
 }
 
 static void address_text(const struct sockaddr_storage *ss, char *host, size_t size, int *port)
