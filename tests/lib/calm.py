@@ -8,9 +8,9 @@ import os
 import shutil
 import tempfile
 
+CALM_TIMERS = {"broker.session.timeout.ms": 9000, "controller.quorum.election.timeout.ms": 1000}
 CALM = {
-    "broker.session.timeout.ms": 9000,
-    "controller.quorum.election.timeout.ms": 1000,
+    **CALM_TIMERS,
     "broker.slow.detection.enable": "false",
     "auto.balance": "false",
     "leader.imbalance.check.interval.seconds": 3600,

@@ -6,6 +6,7 @@ import ssl
 import subprocess
 from collections.abc import Iterator
 
+from calm import CALM_TIMERS
 from cluster_fixtures import show_logs
 from millrace_cluster import ROOT, SLOWER, Cluster, until
 from ports import port_of
@@ -39,7 +40,8 @@ class Machines(Cluster):
             print(text.replace("/etc/millrace/secrets", f"{self.secrets}/node-{node}"), file=file)
 
     def place(self, node: int, *listeners: str) -> None:
-        """Gives the node its id, its folder and its ports."""
+        """Gives the node its id, its folder, its ports, and the timers of a calm node."""
+        self.configure(node, "\n".join(f"{key}={value}" for key, value in CALM_TIMERS.items()))
         told = ",".join(f"{name}://{self.address(node, name)}" for name in listeners)
         quorum = {n: self.address(n, "CONTROLLER") for n in (1, 2, 3)}
         others = "voters=" + ",".join(f"{n}@{at}" for n, at in quorum.items()) if node in quorum \
