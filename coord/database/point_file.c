@@ -348,8 +348,9 @@ static bool fence_producers(sqlite3 *db)
                                  -1, &update, NULL) == SQLITE_OK;
     while (ok && sqlite3_step(row) == SQLITE_ROW)
         ok = fence_one(row, update);
-    sqlite3_finalize(update);
-    return sqlite3_finalize(row) == SQLITE_OK && ok;
+    ok = sqlite3_finalize(row) == SQLITE_OK && ok;
+    sqlite3_finalize(update); /* last, so that the database's message is its failure */
+    return ok;
 }
 
 int point_file_settle(const char *path, struct point_file *file, int32_t node_id)
@@ -362,7 +363,7 @@ int point_file_settle(const char *path, struct point_file *file, int32_t node_id
     if (ok && file->store_id[0] == '\0')
         ok = run(db, "DELETE FROM resource_configs WHERE kind=?", RESOURCE_TIER);
 #define TABLE(name, sql, put, load, digest, grows, deleted, restored, state)                       \
-    if (!database_lacks_table(db, #name)) {                                                        \
+    if (ok && !database_lacks_table(db, #name)) {                                                  \
         restored                                                                                   \
     }
 #define ON_RESTORE(sql)
