@@ -205,24 +205,19 @@ static int rank(const struct election *e, int32_t node_id)
     return demotion_rank(e->img, e->topic_id, e->index, node_id);
 }
 
-static bool fails_over(const struct election *e, int32_t node_id)
+/* Returns `best`, unless one of these is able and has a better rank. Any is better than -1. */
+static int32_t better_than(const struct election *e, int32_t best, const int32_t *among, int count)
 {
-    return demotion_fails_over(e->img, e->topic_id, e->index, node_id);
-}
-
-static bool hands_over_to(const struct election *e, int32_t node_id)
-{
-    return demotion_hands_over(e->img, e->topic_id, e->index, e->leader, node_id);
-}
-
-int32_t election_first_able(const struct election *e, const int32_t *among, int count)
-{
-    int32_t best = -1;
     FOR_EACH (id, e->p->replicas, e->p->replicas_count)
         if (election_is_able(e, *id) && ids_contain(among, count, *id) &&
             (best < 0 || rank(e, *id) < rank(e, best)))
             best = *id;
     return best;
+}
+
+int32_t election_first_able(const struct election *e, const int32_t *among, int count)
+{
+    return better_than(e, -1, among, count);
 }
 
 /* When no other replica can lead, a leader that is shutting down goes on until it stops. */
@@ -303,33 +298,32 @@ static void elect_by_logs(struct election *e)
     prune(e, true);
 }
 
+/* If followers get nothing from a replica, a better eligible one leads in its place. */
+static int32_t or_eligible(const struct election *e, int32_t node_id)
+{
+    return demotion_fails_over(e->img, e->topic_id, e->index, node_id)
+               ? better_than(e, node_id, e->elr.items, e->elr.count)
+               : node_id;
+}
+
 /* Returns the able member of the ISR that shall lead now, a better eligible replica, or -1. */
 static int32_t leader_choose(struct election *e)
 {
-    int32_t best = election_first_able(e, e->isr.items, e->isr.count);
-    if (election_is_able(e, e->leader) && election_has(&e->isr, e->leader)) {
-        if (hands_over_to(e, best)) {
-            e->successor = best;
-            return e->leader;
-        }
-        if (rank(e, e->leader) == rank(e, best))
-            best = e->leader;
-    }
-    int32_t eligible =
-        fails_over(e, best) ? election_first_able(e, e->elr.items, e->elr.count) : -1;
-    return eligible >= 0 && rank(e, eligible) < rank(e, best) ? eligible : best;
+    int32_t leader =
+        election_is_able(e, e->leader) && election_has(&e->isr, e->leader) ? e->leader : -1;
+    int32_t best = better_than(e, leader, e->isr.items, e->isr.count);
+    if (!demotion_hands_over(e->img, e->topic_id, e->index, leader, best))
+        return or_eligible(e, best);
+    e->successor = best;
+    return leader;
 }
 
 /* Whether only a crash keeps a better eligible replica from replacing this one. */
 static bool gives_way_to_logs(const struct election *e, int32_t node_id)
 {
-    if (!fails_over(e, node_id))
-        return false;
-    FOR_EACH (id, e->elr.items, e->elr.count)
-        if (image_broker_active(e->img, *id) && !election_has(&e->offline, *id) &&
-            rank(e, *id) < rank(e, node_id))
-            return true;
-    return false;
+    struct election without_crashes = *e;
+    without_crashes.unsure.count = 0;
+    return or_eligible(&without_crashes, node_id) != node_id;
 }
 
 /* The logs are compared as if the leader were down. Returns false if all have reported, and that is
@@ -386,7 +380,7 @@ static int32_t successor_of(const struct election *e)
     int32_t id = e->successor;
     if (!election_is_able(e, id) || !election_has(&e->isr, id))
         return -1;
-    if (hands_over_to(e, id))
+    if (demotion_hands_over(e->img, e->topic_id, e->index, e->leader, id))
         return id;
     if (e->leader != e->p->leader)
         return -1;
