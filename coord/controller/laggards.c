@@ -56,9 +56,9 @@ static void compare(struct laggard *now, const struct laggard *before)
 bool laggards_is_behind(const struct image *img, const struct image_topic *topic, int32_t index)
 {
     const struct image_partition *p = &topic->partitions[index];
-    int reserve = __builtin_popcount(partition_in_reserve(img, topic, index));
-    return p->leader < 0 || p->isr_count + reserve < p->replicas_count ||
-           (reserve > 0 && level_of(img) < LEVEL_MILD_DEMOTIONS);
+    uint32_t reserve =
+        level_of(img) >= LEVEL_MILD_DEMOTIONS ? partition_in_reserve(img, topic, index) : 0;
+    return p->leader < 0 || p->isr_count + __builtin_popcount(reserve) < p->replicas_count;
 }
 
 void laggards_look(struct laggards *l, const struct image *img, const struct balance_sizes *sizes,

@@ -78,14 +78,19 @@ static const struct image_demotion *of_replica(const struct image *img, struct u
     return meant ? d : &WELL;
 }
 
+enum demotion_kind broker_demotion(const struct image *img, int32_t node_id)
+{
+    return (enum demotion_kind)of_broker(img, node_id)->kind;
+}
+
 bool broker_is_demoted(const struct image *img, int32_t node_id)
 {
-    return of_broker(img, node_id)->kind != DEMOTION_NONE;
+    return broker_demotion(img, node_id) != DEMOTION_NONE;
 }
 
 bool broker_is_stuck(const struct image *img, int32_t node_id)
 {
-    return of_broker(img, node_id)->kind == DEMOTION_STUCK;
+    return broker_demotion(img, node_id) == DEMOTION_STUCK;
 }
 
 enum demotion_kind demotion_of(const struct image *img, struct uuid topic_id, int32_t index,
@@ -135,25 +140,25 @@ static bool is_only_slow(const struct isr_facts *f, int32_t node_id)
            image_replica_able(f->img, f->p, node_id);
 }
 
-/* While other replicas are still being copied, the slow ones need not set the pace. */
-static bool move_awaits_only_slow(const struct isr_facts *f, const int32_t *isr, int count)
+/* The worst kind that stays for the end of a move. While other replicas are still being copied, the
+ * slow ones need not set the pace. */
+static enum demotion_kind move_needs(const struct isr_facts *f, const int32_t *isr, int count)
 {
     const struct image_partition *p = f->p;
     if (p->adding_count + p->removing_count == 0 || level_of(f->img) < LEVEL_MILD_DEMOTIONS)
-        return false;
+        return DEMOTION_NONE;
     FOR_EACH (id, p->replicas, p->replicas_count)
         if (!ids_contain(p->removing, p->removing_count, *id) && !ids_contain(isr, count, *id) &&
             !is_only_slow(f, *id))
-            return false;
-    return true;
+            return DEMOTION_NONE;
+    return DEMOTION_SLOW;
 }
 
 int demotion_thin_out(const struct isr_facts *f, int32_t *isr, int count)
 {
     enum demotion_kind leader = demotion_of(f->img, f->topic_id, f->index, f->leader);
-    for (enum demotion_kind kind = DEMOTION_STUCK; kind > leader; kind--) {
-        if (kind == DEMOTION_SLOW && move_awaits_only_slow(f, isr, count))
-            break;
+    for (enum demotion_kind kind = DEMOTION_STUCK; kind > MAX(leader, move_needs(f, isr, count));
+         kind--) {
         for (int i = count; i-- > 0;) {
             if (count > MAX(STAYS_UP_TO[kind], f->min_isr) &&
                 demotion_of(f->img, f->topic_id, f->index, isr[i]) == kind) {

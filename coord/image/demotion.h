@@ -32,7 +32,8 @@ enum demotion_kind {
 
 /* "slow", "unreached" or "stuck"; "" for DEMOTION_NONE. */
 const char *demotion_name(enum demotion_kind kind);
-/* Whether all replicas of this broker are demoted, or some. */
+/* These three mean all replicas of the broker, or some. */
+enum demotion_kind broker_demotion(const struct image *img, int32_t node_id);
 bool broker_is_demoted(const struct image *img, int32_t node_id);
 bool broker_is_stuck(const struct image *img, int32_t node_id);
 /* Whether it is demoted, and has given up all coordinator slots. It gets no lease until it knows
