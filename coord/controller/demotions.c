@@ -28,7 +28,8 @@ struct watched {
     uint64_t listed;
     struct slice partitions;
     struct progress log, roles;
-    int64_t relieved_index; /* the first image in which it was seen relieved; 0: it is not */
+    bool relieved;
+    int64_t relieved_index; /* the first image in which it was seen so */
     int64_t heard_ms;
     int64_t inactive_ms; /* the last time at which it was fenced or silent */
     int64_t judged_ms;
@@ -127,8 +128,7 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
     struct watched *w = watched_get(d, b, now_ms);
     if (!is_heard(d, w, now_ms)) { /* nobody knows what happened meanwhile */
         w->inactive_ms = w->judged_ms = w->sick_ms = now_ms;
-        w->relieved_index = 0;
-        w->log.behind = w->roles.behind = false;
+        w->relieved = w->log.behind = w->roles.behind = false;
     }
     if (!image_broker_active(img, b->node_id))
         w->inactive_ms = now_ms;
@@ -138,15 +138,14 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
     w->seen.log_behind_ms =
         progress_note(&w->log, report->log_index, report->committed_index, now_ms);
     w->seen.roles_behind_ms = progress_note(&w->roles, report->roles_index, img->index, now_ms);
-    if (!broker_is_relieved(img, b->node_id))
-        w->relieved_index = 0;
-    else if (w->relieved_index == 0)
+    if (!w->relieved)
         w->relieved_index = img->index;
+    w->relieved = broker_is_relieved(img, b->node_id);
     return (struct health_advice){.measure = d->suspect,
                                   .folders = w->folders,
                                   .pauses = w->on_trial,
-                                  .no_lease = w->relieved_index > 0 &&
-                                              report->roles_index < w->relieved_index};
+                                  .no_lease =
+                                      w->relieved && report->roles_index < w->relieved_index};
 }
 
 /* --- Commands --- */
@@ -257,7 +256,7 @@ bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms
     replaced_drop(d, img);
     FOR_EACH (w, d->brokers.items, d->brokers.count) {
         struct health_broker *seen = &(*w)->seen;
-        seen->demoted = (enum demotion_kind)image_find_broker(img, seen->node_id)->demotion.kind;
+        seen->demoted = broker_demotion(img, seen->node_id);
         if (is_heard(d, *w, now_ms))
             vec_push(&heard, *seen);
     }

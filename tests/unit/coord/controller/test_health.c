@@ -252,6 +252,17 @@ KIT_TEST(single_measurements_neither_hide_slowness_nor_prolong_it)
     assert_string_equal(after(w, 0), ",,");
 }
 
+KIT_TEST(a_disk_that_is_slow_most_of_the_time_stays_demoted)
+{
+    struct world *w = *state;
+    w->of[1].sync_us = 500000;
+    assert_string_equal(after(w, 5000), "slow,,");
+    for (int i = 0; i < 240; i++) {
+        w->of[1].sync_us = i % 16 < 6 ? 0 : 500000;
+        assert_string_equal(after(w, STEP_MS), "slow,,");
+    }
+}
+
 KIT_TEST(the_judging_of_slowness_can_be_off)
 {
     struct world *w = *state;
@@ -346,4 +357,41 @@ KIT_TEST(lost_packets_demote_the_broker_that_all_bad_links_share)
     assert_string_equal(after(w, 10000), ",,");
     w->of[3].losses[2] = 6;
     assert_string_equal(after(w, 3000), ",slow,");
+}
+
+/* Each letter is a broker. Links between different letters lose many packets, and those between two
+ * 'c' have been cut once. Returns an 's' for each broker that is judged slow. */
+static const char *judged_lossy(const char *brokers)
+{
+    static char judged[8];
+    struct health_link links[7][7] = {0};
+    struct health_broker all[7];
+    int count = (int)strlen(brokers);
+    for (int from = 0; from < count; from++) {
+        all[from] = (struct health_broker){.node_id = from, .links = links[from]};
+        for (int to = 0; to < count; to++) {
+            int losses = brokers[from] != brokers[to] ? 3 : brokers[to] == 'c';
+            if (to != from)
+                links[from][all[from].links_count++] = (struct health_link){to, 0, (int8_t)losses};
+        }
+    }
+    struct health_view view = {all, count, 2000, true};
+    for (int i = 0; i < count; i++)
+        judged[i] = health_judge(&view, &all[i]).kind == DEMOTION_SLOW ? 's' : '.';
+    judged[count] = '\0';
+    return judged;
+}
+
+TEST(lost_packets_demote_one_broker_but_never_a_site)
+{
+    assert_string_equal(judged_lossy("ab"), "..");
+    assert_string_equal(judged_lossy("abb"), "s..");
+    assert_string_equal(judged_lossy("abbbb"), "s....");
+    assert_string_equal(judged_lossy("aabbb"), ".....");
+}
+
+TEST(an_earlier_cut_between_its_peers_does_not_hide_a_lossy_broker)
+{
+    assert_string_equal(judged_lossy("acc"), "s..");
+    assert_string_equal(judged_lossy("accc"), "s...");
 }
