@@ -44,7 +44,7 @@ struct mover {
     pthread_t thread;
     sem_t work;
     struct rest rest;
-    _Atomic bool stopping, paused;
+    _Atomic bool stopping;
     int64_t pause_us; /* own thread only: the pause that is due for what was copied last */
 };
 
@@ -591,7 +591,7 @@ static void rest_by_rate(struct mover *m)
         if (atomic_load(&m->bytes_per_second) != rate || rest_for(&m->rest, MIN(left_ms, LOOK_MS)))
             break;
     m->pause_us = 0;
-    while (atomic_load(&m->paused) && !rest_for(&m->rest, LOOK_MS))
+    while (atomic_load(&m->replicas->moves_paused) && !rest_for(&m->rest, LOOK_MS))
         continue;
 }
 
@@ -649,8 +649,7 @@ void replicas_set_move_rate(struct replicas *rs, int64_t bytes_per_second)
 
 void replicas_pause_moves(struct replicas *rs, bool paused)
 {
-    if (rs->mover != NULL)
-        atomic_store(&rs->mover->paused, paused);
+    atomic_store(&rs->moves_paused, paused);
 }
 
 void mover_stop(struct mover *m)

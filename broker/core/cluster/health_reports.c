@@ -22,7 +22,7 @@ struct health_reports {
     bool held_up;      /* a folder that hangs holds up a network thread */
     bool stale;        /* the controller has fenced it, and knows that its metadata is old */
     bool serves;       /* it has had a lease since its clients were last sent away */
-    int8_t demoted;    /* in the image whose roles it has taken over */
+    enum demotion_kind demoted; /* in the image whose roles it has taken over */
 };
 
 struct health_reports *health_reports_start(const struct link_parts *parts)
@@ -81,16 +81,13 @@ static bool is_replaced(struct health_reports *h, bool leased) ON(NET)
 /* Requests that wait on a broker without roles may never end, and a network thread may hang in a
  * write. Clients would wait for their timeouts. A closed connection sends them elsewhere. A slow
  * broker answers them itself. */
-static void clients_release(struct health_reports *h) ON(NET)
+static void clients_release(struct health_reports *h, const struct image *img) ON(NET)
 {
     const struct self *self = h->parts->self;
-    struct image *img = wiring_image(h->parts->wiring);
-    const struct image_broker *b = img != NULL ? image_find_broker(img, self->id) : NULL;
-    int8_t demoted = b != NULL ? b->demotion.kind : DEMOTION_NONE;
-    image_unref(img);
+    enum demotion_kind demoted = broker_demotion(img, self->id);
     bool leased = self_has_lease(self);
     bool replaced = is_replaced(h, leased) && h->serves;
-    if ((replaced || demoted > MAX(h->demoted, (int8_t)DEMOTION_SLOW)) &&
+    if ((replaced || demoted > MAX(h->demoted, (enum demotion_kind)DEMOTION_SLOW)) &&
         !atomic_load(&self->resigned)) {
         LOG_INFO("closing the connections of clients", "reason=%s",
                  replaced ? "no_lease" : "demoted");
@@ -107,9 +104,14 @@ void health_reports_turn(struct health_reports *h)
         h->probed_ms = now_ms;
         folders_watch(h);
     }
-    if (atomic_load(&h->parts->self->broker_epoch) >= 0)
-        pings_turn(h->pings, h->advice.measure || (h->serves && !self_has_lease(h->parts->self)));
-    clients_release(h);
+    const struct self *self = h->parts->self;
+    struct image *img = wiring_image(h->parts->wiring);
+    if (img == NULL) /* it has had no roles yet */
+        return;
+    if (atomic_load(&self->broker_epoch) >= 0)
+        pings_turn(h->pings, img, h->advice.measure || (h->serves && !self_has_lease(self)));
+    clients_release(h, img);
+    image_unref(img);
 }
 
 static void partition_add(void *list, struct uuid topic_id, int32_t index)
@@ -154,9 +156,8 @@ bool health_reports_take(struct health_reports *h, const struct broker_hello_res
     bool changed = h->advice.folders != (uint64_t)r->sick_folders;
     h->advice = (struct health_advice){.measure = r->measure, .folders = (uint64_t)r->sick_folders};
     replica_throttle_pause(h->parts->throttle, r->pauses_copying);
-    if (replicas_loaded(h->parts->replicas))
-        replicas_pause_moves(h->parts->replicas, r->pauses_copying);
-    for (int i = 0; changed && i < folders_count(h); i++)
+    replicas_pause_moves(h->parts->replicas, r->pauses_copying);
+    for (int i = 0; i < folders_count(h); i++)
         replicas_folder_avoid(h->parts->replicas, i,
                               (h->advice.folders & health_folder_bit(i)) != 0);
     return changed;
@@ -165,8 +166,6 @@ bool health_reports_take(struct health_reports *h, const struct broker_hello_res
 const struct health_report *health_reports_read(const struct broker_hello_request *in,
                                                 int64_t committed_index, struct arena *arena)
 {
-    if (in->log_index < 0)
-        return NULL;
     struct health_report *r = arena_need(arena, sizeof(*r));
     *r = (struct health_report){.log_index = in->log_index,
                                 .roles_index = in->applied_index,

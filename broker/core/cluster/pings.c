@@ -23,8 +23,8 @@ struct pinged {
     struct client *client;
     bool under_way;
     int64_t sent_ms;
-    bool refused;          /* the last ping ended with another error than a timeout */
-    bool cut;              /* not even its machine has taken the last pings */
+    bool blocked;          /* the last ping was refused or cut off, so the peer is not just busy */
+    bool cut;              /* not even its machine has taken that ping */
     int64_t unanswered_ms; /* when the oldest ping without an answer was sent; 0: none */
     uint32_t resent;       /* client_retransmissions() when the last ping was sent */
     uint32_t losses;       /* one bit for each of the last HEALTH_PINGS answers */
@@ -71,8 +71,10 @@ static void answered(void *arg, int err, const void *response)
         return;
     if (err == 0 && r->error_code == ERR_REBOOTSTRAP_REQUIRED)
         err = -EREMCHG;
-    peer->cut = err == -EHOSTUNREACH || err == -ENETUNREACH || (peer->cut && err == -ETIMEDOUT);
-    peer->refused = is_silence(err) && err != -ETIMEDOUT;
+    if (err != -ETIMEDOUT) { /* pings_turn() has seen how far such a ping got */
+        peer->blocked = is_silence(err);
+        peer->cut = err == -EHOSTUNREACH || err == -ENETUNREACH;
+    }
     if (!is_silence(err)) {
         peer->unanswered_ms = 0;
         peer->losses = peer->losses << 1 | (client_retransmissions(peer->client) > peer->resent);
@@ -142,8 +144,6 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     thread_assert(&NET);
     struct pings *p = arg;
     struct image *img = quorum_image(p->parts.quorum);
-    if (img == NULL)
-        return;
     p->sent_ms = clock_monotonic_ms();
     absent_drop(p, img);
     FOR_EACH (b, img->brokers, img->brokers_count)
@@ -154,29 +154,28 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
         event_add(p->timer, &(struct timeval){.tv_usec = OFTEN_MS * 1000});
 }
 
-void pings_turn(struct pings *p, bool often)
+void pings_turn(struct pings *p, const struct image *img, bool often)
 {
     p->often = often;
     FOR_EACH (peer, p->peers.items, p->peers.count)
         if ((*peer)->under_way && clock_monotonic_ms() - (*peer)->sent_ms >= DOWN_MS)
-            (*peer)->cut = !client_has_delivered((*peer)->client);
-    struct image *img = quorum_image(p->parts.quorum);
-    int64_t pause_ms = img != NULL && img->topics_count > 0 ? SELDOM_MS : UNUSED_MS;
-    image_unref(img);
+            (*peer)->blocked = (*peer)->cut = !client_has_delivered((*peer)->client);
+    int64_t pause_ms = img->topics_count > 0 ? SELDOM_MS : UNUSED_MS;
     if (clock_monotonic_ms() - p->sent_ms >= (often ? OFTEN_MS : pause_ms))
         event_active(p->timer, EV_TIMEOUT, 0);
+}
+
+static int64_t silent_for_ms(const struct pinged *peer, int64_t now_ms)
+{
+    return peer->unanswered_ms != 0 ? now_ms - peer->unanswered_ms : 0;
 }
 
 bool pings_most_are_down(struct pings *p)
 {
     size_t down = 0;
     int64_t now_ms = clock_monotonic_ms();
-    FOR_EACH (each, p->peers.items, p->peers.count) {
-        struct pinged *peer = *each;
-        if (peer->unanswered_ms == 0 || now_ms - peer->unanswered_ms < DOWN_MS)
-            continue;
-        down += !peer->cut;
-    }
+    FOR_EACH (peer, p->peers.items, p->peers.count)
+        down += silent_for_ms(*peer, now_ms) >= DOWN_MS && !(*peer)->cut;
     return 2 * down >= p->peers.count;
 }
 
@@ -186,9 +185,9 @@ void pings_report(const struct pings *p, struct arena *arena, struct broker_hell
     in->links = broker_hello_link_array(arena, (int32_t)p->peers.count);
     FOR_EACH (each, p->peers.items, p->peers.count) {
         const struct pinged *peer = *each;
-        int64_t silent_ms = peer->unanswered_ms != 0 ? now_ms - peer->unanswered_ms : 0;
+        int64_t silent_ms = silent_for_ms(peer, now_ms);
         /* If the busiest broker gave way, the next one would become the busiest. */
-        if (!peer->refused && !peer->cut && silent_ms < BUSY_STALLS * p->parts.stall_ms)
+        if (!peer->blocked && silent_ms < BUSY_STALLS * p->parts.stall_ms)
             silent_ms = 0;
         if (silent_ms >= OFTEN_MS || peer->losses != 0)
             in->links[in->links_count++] =

@@ -20,8 +20,9 @@ struct pings_parts {
 
 struct pings *pings_start(const struct pings_parts *parts) ON(NET);
 void pings_stop(struct pings *p) ON(NET);
-/* Sends the pings that are due. Call it with each hello, which saves an idle node a timer. */
-void pings_turn(struct pings *p, bool often) ON(NET);
+/* Sends the pings that are due. Call it with each hello once the node has an image, which saves an
+ * idle node a timer. */
+void pings_turn(struct pings *p, const struct image *img, bool often) ON(NET);
 /* Whether half of the peers or more have ended or stand still. Those behind a cut may serve. */
 bool pings_most_are_down(struct pings *p) ON(NET);
 /* Adds the links that are silent or lose packets. */
