@@ -333,7 +333,7 @@ static int read_logs(struct coming *k)
     if (err != 0 || !k->has_tier || newer_tell(&k->newer) == 0 || may_give_up(k))
         return bear_damage(k, err);
     fprintf(stderr,
-            "millrace: they do not fit the backup's metadata. Add --accept "
+            "millrace: they do not fit the backup's metadata, or were compacted. Add --accept "
             "newer-records. To keep them, restore from the tier's store, and then the other "
             "topics with `millrace topic restore`\n");
     return -ECANCELED;

@@ -63,6 +63,7 @@ void rebuild_add_object(struct rebuild *r, struct stored *s, const struct tier_e
     rebuild_add(r, &source);
 }
 
+/* A compacted object may have lost the tombstone for a record that the backup still has. */
 void rebuild_add_newer(struct rebuild *r, struct stored *s, int64_t generation)
 {
     struct stored_entries found = stored_objects(s, r->log);

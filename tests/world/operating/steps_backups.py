@@ -270,6 +270,12 @@ def ways_back(w):
             if (1 in w.saved.nodes if node == "all" else node <= w.site.size)]
 
 
+def gives_up_only_compacted(w, said):
+    compacted = {name for name, topic in w.topics.items() if topic.tiered and topic.compacted}
+    losers = re.findall(r"millrace: (\S+?)(?:-\d+)? gives up", said)
+    return losers and compacted.issuperset(losers)
+
+
 @step("backups", ways_back, 3, lingers=True)
 @beside_a_copy
 def restore_saved(w, node, how, hazard):
@@ -285,8 +291,12 @@ def restore_saved(w, node, how, hazard):
     nodes = w.saved.nodes if node == "all" else [node]
     words = [w.site.vault, *["--at", "now"] * exact,
              *["--nodes", ",".join(map(str, nodes))] * (node == "all")]
-    rebuild(w, w.saved.nodes, dict.fromkeys(nodes, words), hazard,
-            lambda: how == "rotten" and damage_store(w))
+    try:
+        rebuild(w, w.saved.nodes, dict.fromkeys(nodes, words), hazard,
+                lambda: how == "rotten" and damage_store(w))
+    except Refused as said:
+        w.may_refuse("were compacted", not exact and gives_up_only_compacted(w, str(said)))
+        raise
     if w.backup:
         w.backup.given_up |= w.backup.needs_store
     go_back(w, w.saved, exact)

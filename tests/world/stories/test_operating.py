@@ -24,9 +24,21 @@ STEPS = {
 }
 
 
+def played(steps, request):
+    binary = request.config.option.binary
+    play = Play(written(1, 1, steps), Programs(binary, binary, {}, lambda host, pid: None))
+    play.run()
+    story = "\n".join(play.story.lines)
+    assert not play.story.findings, story
+    return story
+
+
 @pytest.mark.parametrize("claim", STEPS)
 def test_that(claim, request):
-    binary = request.config.option.binary
-    play = Play(written(1, 1, STEPS[claim]), Programs(binary, binary, {}, lambda host, pid: None))
-    play.run()
-    assert not play.story.findings, "\n".join(play.story.lines)
+    played(STEPS[claim], request)
+
+
+def test_a_backup_is_not_joined_with_records_that_were_compacted_since(request):
+    story = played("create:mails:tiered-compacted save:calm write:mails rest rest rest "
+                   "restore-saved:1:newest:calm", request)
+    assert "mails-0 gives up the offsets" in story and "were compacted" in story
