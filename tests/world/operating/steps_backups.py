@@ -152,6 +152,9 @@ def may_restore(w):
 @beside_a_copy
 def restore(w, hazard):
     backup = w.backup
+    for name, topic in backup.promises.topics.items():
+        for partition in range(topic.partitions):
+            w.may_refuse(f"{name}-{partition} was compacted during the backup", topic.compacted)
     first, *others = backup.folders.values()
     options = ["--first", first, *(word for other in others for word in ("--with", other))]
     rebuild(w, backup.nodes, {n: [folder, *options] for n, folder in backup.folders.items()},
