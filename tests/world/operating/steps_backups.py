@@ -337,3 +337,6 @@ def restore_topic(w, old, name, hazard):
     topic = w.topics[name] = copy.deepcopy(w.saved.promises.topics[old])
     topic.number = w.number()
     topic.let_jobs_repeat()
+    if topic.queue:  # the settings of its group are no part of the topic
+        w.site.do("config", "set", "group", f"workers-{name}",
+                  *(f"{key}={value}" for key, value in topic.queue.settings.items()))
