@@ -140,6 +140,7 @@ class Backup:
     needs_store: set = field(default_factory=set)  # numbers of topics that it has only in part
     given_up: set = field(default_factory=set)  # those whose objects the operator deleted since
     forked: bool = False  # the cluster was restored since, so the store has two histories
+    has_strays: bool = False  # such a restore may have left the objects of a newer topic behind
     is_damaged: bool = False
 
 

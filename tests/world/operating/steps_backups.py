@@ -109,9 +109,12 @@ def rebuild(w, nodes, restores, hazard="calm", meanwhile=lambda: None):
             model.recount(folder.rename(site.data(node)).parent)
         site.start(*site.nodes)
         raise
-    site.nodes, site.was_restored, w.kept = list(nodes), True, {}
     if w.saved:
         w.saved.forked = True
+        known = {topic.number for topic in w.saved.promises.topics.values()}
+        w.saved.has_strays |= any(TIER in topic.settings and topic.number not in known
+                                  for topic in [*w.topics.values(), *w.kept.values()])
+    site.nodes, site.was_restored, w.kept = list(nodes), True, {}
     for node in restores:
         site.start(node)
     site.start(*nodes)
@@ -289,6 +292,7 @@ def restore_saved(w, node, how, hazard):
     w.may_refuse("do not fit the backup's metadata", not exact and any(
         TIER in topic.settings and (w.saved.forked or not topic.continues(saved.get(name)))
         for name, topic in [*w.topics.items(), *w.kept.items()]))
+    w.may_refuse("that are newer than the backup", not exact and w.saved.has_strays)
     w.may_refuse("damaged", w.saved.is_damaged)
     before = {topic.number: topic for topic in w.promises.as_of(stored_at).topics.values()}
     nodes = w.saved.nodes if node == "all" else [node]
