@@ -54,6 +54,14 @@ bool health_folder_hangs(const struct health_folder *f, int64_t stall_ms)
     return !f->failed && (still_ms(f) >= stall_ms || f->stalled_ms >= ONE_FILE_STALLS * stall_ms);
 }
 
+void health_standstill_note(struct health_standstill *s, const struct health_folder *f,
+                            int64_t stall_ms, int64_t now_ms)
+{
+    int64_t lasted_ms = f->failed ? 0 : still_ms(f);
+    if (lasted_ms >= s->lasted_ms || now_ms - s->seen_ms >= stall_ms)
+        *s = (struct health_standstill){lasted_ms, now_ms};
+}
+
 /* The cost of a broker's slowest folder that takes writes, or -1 if it has none. All folders count,
  * because every broker may have one quick and one slow disk. An old measurement proves nothing. */
 static int64_t slowest_us(const struct health_broker *b, bool proved)
@@ -82,10 +90,16 @@ static bool most_are_quicker(const struct health_view *v, const struct health_br
     return 2 * quicker > peers;
 }
 
-/* Whether a standstill of this length is the broker's own, and not that of a shared disk. */
+/* Whether a standstill of this length is the broker's own, and not that of a shared disk. When that
+ * disk goes on, its brokers do not all report so at once. So a peer that has just stood still for
+ * half as long has shared it. */
 static bool stands_alone(const struct health_view *v, const struct health_broker *b, int64_t ms)
 {
-    return b->demoted == DEMOTION_STUCK || most_are_quicker(v, b, ms * 1000 / SLOW_FACTOR, true);
+    int spared = 0;
+    FOR_EACH (peer, v->brokers, v->count)
+        spared += peer != b && peer->stood_ms < ms / 2;
+    return b->demoted == DEMOTION_STUCK ||
+           (2 * spared > v->count - 1 && most_are_quicker(v, b, ms * 1000 / SLOW_FACTOR, true));
 }
 
 /* A demoted broker has to become twice as good, so that it does not come and go at the limit. */

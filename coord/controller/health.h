@@ -30,6 +30,11 @@ struct health_folder {
     bool full, failed;
 };
 
+/* The longest standstill of a broker's folders within the last stall time. Zeroed at first. */
+struct health_standstill {
+    int64_t lasted_ms, seen_ms;
+};
+
 /* The link to a peer's listener for brokers. Links that work well are left out. */
 struct health_link {
     int32_t peer;
@@ -45,6 +50,7 @@ struct health_broker {
     int links_count;
     enum demotion_kind demoted; /* as the metadata has it */
     int64_t active_ms;          /* for how long it has been active, with hellos in time */
+    int64_t stood_ms;           /* see struct health_standstill */
     int64_t log_behind_ms;      /* for how long it has applied none of the entries that it lacks */
     int64_t roles_behind_ms;    /* the same for the roles of its replicas */
 };
@@ -75,5 +81,8 @@ static inline uint64_t health_folder_bit(int index)
 /* What stands still for this time is broken. A dead broker is fenced before that. */
 int64_t health_stall_ms(int64_t session_timeout_ms);
 bool health_folder_hangs(const struct health_folder *f, int64_t stall_ms);
+/* Call it whenever a folder is measured. */
+void health_standstill_note(struct health_standstill *s, const struct health_folder *f,
+                            int64_t stall_ms, int64_t now_ms);
 /* `b` is one of the view's brokers. */
 struct health_verdict health_judge(const struct health_view *v, const struct health_broker *b);

@@ -46,6 +46,7 @@ request
     losses             int8
   listed_folders       int64       tag=33
   listed_partitions    bytes       tag=34
+  stood_ms             int64       tag=35
 
 response
   error_code       int16

@@ -17,6 +17,7 @@ struct health_reports {
     int64_t session_ms;
     struct pings *pings;
     struct health_advice advice;
+    struct health_standstill stood;
     int64_t probed_ms, turned_ms;
     int64_t needed_ms; /* the last time at which clients had no better broker to go to */
     bool held_up;      /* a folder that hangs holds up a network thread */
@@ -46,7 +47,7 @@ static int folders_count(const struct health_reports *h)
     return replicas_loaded(h->parts->replicas) ? replicas_dirs_count(h->parts->replicas) : 0;
 }
 
-static void folders_watch(struct health_reports *h)
+static void folders_watch(struct health_reports *h, int64_t now_ms)
 {
     struct troubles *t = h->parts->self->troubles;
     int64_t stall_ms = health_stall_ms(h->session_ms), stalled_ms = 0;
@@ -55,6 +56,7 @@ static void folders_watch(struct health_reports *h)
         struct health_folder times = {
             .stalled_ms = f.stalled_ms, .sync_age_ms = f.sync_age_ms, .failed = f.failed};
         stalled_ms = MAX(stalled_ms, f.stalled_ms);
+        health_standstill_note(&h->stood, &times, stall_ms, now_ms);
         if (health_folder_hangs(&times, stall_ms))
             troubles_set(t, TROUBLE_SYNCS, -1, f.path, "writes or syncs hang");
         else
@@ -102,7 +104,7 @@ void health_reports_turn(struct health_reports *h)
     int64_t now_ms = clock_monotonic_ms();
     if (now_ms - h->probed_ms >= PROBE_MS) {
         h->probed_ms = now_ms;
-        folders_watch(h);
+        folders_watch(h, now_ms);
     }
     const struct self *self = h->parts->self;
     struct image *img = wiring_image(h->parts->wiring);
@@ -126,6 +128,7 @@ void health_reports_send(struct health_reports *h, struct arena *arena,
     struct buffer list = {0};
     quorum_status(h->parts->quorum, &status);
     in->log_index = status.applied_index;
+    in->stood_ms = h->stood.lasted_ms;
     in->folders_count = folders_count(h);
     in->folders = broker_hello_folder_array(arena, in->folders_count);
     for (int i = 0; i < in->folders_count; i++) {
@@ -170,6 +173,7 @@ const struct health_report *health_reports_read(const struct broker_hello_reques
     *r = (struct health_report){.log_index = in->log_index,
                                 .roles_index = in->applied_index,
                                 .committed_index = committed_index,
+                                .stood_ms = in->stood_ms,
                                 .listed = (uint64_t)in->listed_folders,
                                 .partitions = in->listed_partitions.size > 0 ? in->listed_partitions
                                                                              : SLICE("")};

@@ -74,6 +74,21 @@ def test_nobody_leaves_if_all_disks_are_slow(cluster):
     assert not logged(cluster, DEMOTED)
 
 
+@pytest.mark.parametrize("heartbeat_ms, session_ms, hang_s", [(250, 1500, 4), (2000, 9000, 15)])
+def test_nobody_leaves_if_a_hang_of_all_disks_ends_one_by_one(make_cluster, heartbeat_ms,
+                                                              session_ms, hang_s):
+    cluster = make_cluster(3, broker_heartbeat_interval_ms=heartbeat_ms,
+                           broker_session_timeout_ms=session_ms)
+    with busy(cluster):
+        for node in cluster.ids():
+            cluster.disk(node).hangs = HANGS_IN_SYNCS
+        time.sleep(hang_s)
+        for node in cluster.controller(), *plain_brokers(cluster):
+            cluster.disk(node).hangs = HANGS_NEVER
+            time.sleep(0.7)
+    assert not logged(cluster, DEMOTED)
+
+
 def test_a_slow_node_stays_if_the_detection_is_off_but_a_hung_one_leaves(make_cluster):
     cluster = make_cluster(3, broker_slow_detection_enable="false")
     node, _ = plain_brokers(cluster)

@@ -20,6 +20,7 @@ struct world {
     struct demotions d;
     int64_t now_ms;
     struct harm of[BROKERS + 1];
+    struct health_standstill stood[BROKERS + 1];
 };
 
 static void report(struct world *w, int32_t id)
@@ -36,10 +37,19 @@ static void report(struct world *w, int32_t id)
         links[to - 1] = (struct health_link){to, h->cut_ms[to] != 0 ? w->now_ms - h->cut_ms[to] : 0,
                                              h->losses[to]};
     demotion_partitions_add(&list, kit_uuid('T', 1), 0);
+    FOR_EACH (f, folders, 1 + h->two_folders)
+        health_standstill_note(&w->stood[id], f, 2000, w->now_ms);
     int64_t index = h->stale ? 1 : w->k.index;
-    struct health_report r = {
-        folders,           1 + h->two_folders, links, BROKERS, index, index, w->k.index,
-        h->advice.folders, buffer_slice(&list)};
+    struct health_report r = {folders,
+                              1 + h->two_folders,
+                              links,
+                              BROKERS,
+                              index,
+                              index,
+                              w->k.index,
+                              h->advice.folders,
+                              buffer_slice(&list),
+                              w->stood[id].lasted_ms};
     const struct image *img = kit_image(&w->k);
     h->advice = demotions_hear(&w->d, img, image_find_broker(img, id), &r, w->now_ms);
     buffer_deinit(&list);
@@ -213,6 +223,36 @@ KIT_TEST(a_harm_of_all_or_most_demotes_nobody)
     }
     w->of[1].stale = true;
     assert_string_equal(after(w, 60000), ",,");
+}
+
+KIT_TEST(the_last_disk_to_end_a_shared_hang_gets_some_time)
+{
+    struct world *w = *state;
+    const int64_t hangs_ms[] = {1750, 5000, 600000};
+    FOR_EACH (hang_ms, hangs_ms, 3) {
+        w->of[1].hung_ms = w->of[2].hung_ms = w->of[3].hung_ms = w->now_ms;
+        assert_string_equal(after(w, *hang_ms), ",,");
+        w->of[1].hung_ms = w->of[2].hung_ms = 0;
+        demotions_begin(&w->d, w->now_ms); /* it holds for a new controller, too */
+        assert_string_equal(after(w, 1500), ",,");
+        assert_string_equal(after(w, 500), ",,stuck");
+        w->of[3].hung_ms = 0;
+        assert_string_equal(after(w, 30000), ",,");
+    }
+}
+
+KIT_TEST(an_earlier_or_short_standstill_of_a_peer_puts_no_demotion_off)
+{
+    struct world *w = *state;
+    w->of[1].hung_ms = w->now_ms;
+    assert_string_equal(after(w, 600000), "stuck,,");
+    w->of[1].hung_ms = 0;
+    w->of[3].hung_ms = w->now_ms;
+    assert_string_equal(after(w, 750), "stuck,,");
+    w->of[2].hung_ms = w->now_ms;
+    assert_string_equal(after(w, 750), "stuck,,");
+    w->of[2].hung_ms = 0;
+    assert_string_equal(after(w, 500), "stuck,,stuck");
 }
 
 KIT_TEST(a_full_disk_is_not_quicker_than_any_other)
