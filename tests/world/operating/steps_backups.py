@@ -276,10 +276,12 @@ def ways_back(w):
             if (1 in w.saved.nodes if node == "all" else node <= w.site.size)]
 
 
-def gives_up_only_compacted(w, said):
+def gives_up_only_what_cannot_fit(w, said):
+    """That is what the store has compacted, and what an earlier restore has left there."""
     compacted = {name for name, topic in w.topics.items() if topic.tiered and topic.compacted}
-    losers = re.findall(r"millrace: (\S+?)(?:-\d+)? gives up", said)
-    return losers and compacted.issuperset(losers)
+    topics = re.findall(r"millrace: (\S+)-\d+ gives up", said)
+    return compacted.issuperset(topics) and (w.saved.has_strays or
+                                             "that are newer than the backup" not in said)
 
 
 @step("backups", ways_back, 3, lingers=True)
@@ -292,7 +294,6 @@ def restore_saved(w, node, how, hazard):
     w.may_refuse("do not fit the backup's metadata", not exact and any(
         TIER in topic.settings and (w.saved.forked or not topic.continues(saved.get(name)))
         for name, topic in [*w.topics.items(), *w.kept.items()]))
-    w.may_refuse("that are newer than the backup", not exact and w.saved.has_strays)
     w.may_refuse("damaged", w.saved.is_damaged)
     before = {topic.number: topic for topic in w.promises.as_of(stored_at).topics.values()}
     nodes = w.saved.nodes if node == "all" else [node]
@@ -302,7 +303,8 @@ def restore_saved(w, node, how, hazard):
         rebuild(w, w.saved.nodes, dict.fromkeys(nodes, words), hazard,
                 lambda: how == "rotten" and damage_store(w))
     except Refused as said:
-        w.may_refuse("were compacted", not exact and gives_up_only_compacted(w, str(said)))
+        w.may_refuse("do not fit the backup's metadata",
+                     not exact and gives_up_only_what_cannot_fit(w, str(said)))
         raise
     if w.backup:
         w.backup.given_up |= w.backup.needs_store
