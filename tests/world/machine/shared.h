@@ -63,7 +63,7 @@ struct end {
     enum end_state state;
     int host, port, process;
     bool listens, is_connecting, is_connected, is_broken, has_shut_writes, has_shut_reads;
-    bool drops_at_close, keeps_alive, has_probe_timer, is_held;
+    bool drops_at_close, keeps_alive, has_probe_timer, is_held, spares_thin_streams;
     int error;
     int unaccepted; /* of a listener */
     int copies;     /* descriptors that it has beside the first */
@@ -71,6 +71,7 @@ struct end {
     int64_t last_arrival_ns, stalled_since_ns, backoff_ns, user_timeout_ns, probe_ns;
     uint32_t round; /* rises with each loss, which voids the packets that are on their way */
     uint32_t retransmissions, changes, failed_probes;
+    uint8_t repeats, doublings; /* since the last acknowledgement: packets sent again, and pauses */
     struct waiter waiters[2];
 };
 

@@ -173,6 +173,8 @@ int setsockopt(int fd, int level, int name, const void *value, socklen_t size)
         e->probe_ns = *(const int *)value * SECOND_NS;
     else if (level == IPPROTO_TCP && name == TCP_USER_TIMEOUT)
         e->user_timeout_ns = *(const int *)value * MS_NS;
+    else if (level == IPPROTO_TCP && name == TCP_THIN_LINEAR_TIMEOUTS)
+        e->spares_thin_streams = *(const int *)value;
     else if (level == IPPROTO_TCP && name == TCP_ULP)
         return (int)with_errno(-ENOENT);
     tcp_keep_alive(socket_of(fd));
@@ -194,6 +196,8 @@ int getsockopt(int fd, int level, int name, void *out, socklen_t *size)
     struct end *e = tcp_end(s);
     if (level == IPPROTO_TCP && name == TCP_INFO) {
         struct long_tcp_info info = {.head.tcpi_total_retrans = e->retransmissions,
+                                     .head.tcpi_retransmits = e->repeats,
+                                     .head.tcpi_backoff = e->doublings,
                                      .head.tcpi_rtt = tcp_trip_us(s),
                                      .bytes_acked = (uint64_t)e->acknowledged,
                                      .bytes_received = (uint64_t)tcp_peer(s)->arrived};

@@ -20,6 +20,8 @@
 #define DATA_TIMEOUT_NS    (925 * SECOND_NS)
 #define ORPHAN_TIMEOUT_NS  (100 * SECOND_NS)
 #define PROBES_MAX         9
+#define THIN_SEGMENTS_MAX  3
+#define THIN_REPEATS_MAX   6
 #define FIRST_OWN_PORT     32768
 
 /* Connections take turns on a thin link, each for so long. */
@@ -188,15 +190,26 @@ static bool is_lost(struct socket s)
     return !gets_through(s) || chance_one_in(link_of(s)->loses_one_in);
 }
 
+/* What TCP_THIN_LINEAR_TIMEOUTS does. */
+static bool keeps_its_pause(const struct end *e)
+{
+    return e->spares_thin_streams && e->is_connected && e->repeats <= THIN_REPEATS_MAX &&
+           e->written - e->acknowledged <= THIN_SEGMENTS_MAX * SEGMENT_BYTES;
+}
+
 static void back_off(struct socket s)
 {
     struct end *e = tcp_end(s);
     int64_t now_ns = shared->model.now_ns;
-    if (e->backoff_ns == 0)
+    if (e->backoff_ns == 0) {
         e->stalled_since_ns = now_ns;
-    e->backoff_ns = e->backoff_ns != 0 ? MIN(2 * e->backoff_ns, BACKOFF_NS_MAX)
-                    : e->is_connecting ? SYN_BACKOFF_NS
-                                       : FIRST_BACKOFF_NS + 2 * link_of(s)->delay_ns;
+        e->repeats = e->doublings = 0;
+        e->backoff_ns =
+            e->is_connecting ? SYN_BACKOFF_NS : FIRST_BACKOFF_NS + 2 * link_of(s)->delay_ns;
+    } else if (!keeps_its_pause(e)) {
+        e->doublings++;
+        e->backoff_ns = MIN(2 * e->backoff_ns, BACKOFF_NS_MAX);
+    }
     e->round++;
     e->sent = e->acknowledged;
     e->is_held = true;
@@ -218,6 +231,7 @@ static void on_send_again(struct socket s)
         return;
     }
     e->retransmissions += e->backoff_ns != 0;
+    e->repeats += e->backoff_ns != 0;
     e->is_held = false;
     if (e->is_connecting && e->state == END_OPEN)
         send_packet(s, SYN, shared->model.now_ns);

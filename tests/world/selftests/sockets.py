@@ -1,4 +1,5 @@
 """Prints what some calls on sockets give. It runs on the real kernel, and in a world."""
+import ctypes
 import errno
 import json
 import select
@@ -12,6 +13,8 @@ if "world" in sys.argv:
 
 PATIENCE_MS = 10_000
 READABLE = select.POLLIN | select.POLLRDHUP
+SO_ATTACH_FILTER, TCP_THIN_LINEAR_TIMEOUTS = 26, 16
+DROP_ALL = ctypes.create_string_buffer(struct.pack("HBBI", 6, 0, 0, 0))  # a filter: "return 0"
 
 
 def outcome(call, *arguments):
@@ -110,6 +113,38 @@ def edges():
     return [seen, outcome(watched.register, near), outcome(watched.unregister, far)]
 
 
+def lossy_pair():
+    """All packets to the second socket are lost."""
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        near = socket.socket()
+        near.setsockopt(socket.IPPROTO_TCP, socket.TCP_MAXSEG, 1460)
+        near.setsockopt(socket.IPPROTO_TCP, socket.TCP_CONGESTION, b"reno")
+        near.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        near.connect(listener.getsockname())
+        far = listener.accept()[0]
+    if "world" in sys.argv:
+        model.MODEL.links[0][0].is_cut = True
+    far.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER,
+                   struct.pack("HP", 1, ctypes.addressof(DROP_ALL)))
+    return near, far
+
+
+def pauses_that_do_not_double():
+    seen = []
+    for is_wanted, size in (False, 1), (True, 1), (True, 3 * 1448), (True, 3 * 1460 + 1):
+        near, _far = lossy_pair()
+        near.setsockopt(socket.IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, is_wanted)
+        near.send(bytes(size))
+        doublings = 0
+        while doublings == 0:
+            assert events(near, 0, 10) == []
+            repeats, _, doublings = near.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 5)[2:]
+        seen.append(repeats - doublings)
+        if "world" in sys.argv:
+            model.MODEL.links[0][0].is_cut = False
+    return seen
+
+
 print(json.dumps({case.__name__: case() for case in (
     refused, port_in_use, close_after_data, close_with_unread_data, close_without_linger,
-    half_close, listener_closes, reader_that_waits, edges)}))
+    half_close, listener_closes, reader_that_waits, edges, pauses_that_do_not_double)}))
