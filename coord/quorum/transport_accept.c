@@ -11,6 +11,7 @@
 #include "coord/quorum/transport_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/tcp_options.h"
 #include "proto/text/address.h"
 #include "proto/wire.h"
 
@@ -316,8 +317,7 @@ static void incoming_new(struct transport *t, int fd, const char *peer, bool sec
 static void accepted_new(struct transport *t, int fd)
 {
     char peer[NI_MAXHOST];
-    int one = 1;
-    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+    tcp_options_set(fd);
     set_low_water(fd, 4); /* so that fewer than 4 bytes do not wake the loop again and again */
     peer_text(fd, peer);
     incoming_new(t, fd, peer, false);

@@ -14,6 +14,7 @@
 #include "coord/quorum/transport_internal.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/tcp_options.h"
 #include "proto/text/address.h"
 #include "proto/wire.h"
 
@@ -290,9 +291,10 @@ static void tune(struct outgoing *out, uv_tcp_t *tcp)
 {
     uv_os_fd_t fd;
     unsigned timeout_ms = (unsigned)out->t->timeout_ms;
-    uv_tcp_nodelay(tcp, 1);
-    if (uv_fileno((uv_handle_t *)tcp, &fd) == 0)
-        setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof(timeout_ms));
+    if (uv_fileno((uv_handle_t *)tcp, &fd) != 0)
+        return;
+    tcp_options_set(fd);
+    setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof(timeout_ms));
 }
 
 /* Begins to connect to the next address. Returns false when there is none. */

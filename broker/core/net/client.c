@@ -19,6 +19,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/mutant_world.h"
+#include "proto/base/tcp_options.h"
 #include "proto/base/wakeup.h"
 #include "proto/client/exchange.h"
 
@@ -393,7 +394,7 @@ static int connect_next(struct client *c)
         return rc;
     }
     int one = 1;
-    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+    tcp_options_set(fd);
     /* Discard unsent data when the connection or this process ends. Otherwise the kernel keeps
      * sending it for minutes, and a request that was given up arrives as soon as the network works
      * again. */

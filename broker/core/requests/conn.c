@@ -4,7 +4,6 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,6 +28,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/map.h"
+#include "proto/base/tcp_options.h"
 #include "proto/base/wakeup.h"
 
 #define FRAME_FIRST_BYTES 65536u /* first allocation for a frame; it grows as bytes arrive */
@@ -265,7 +265,7 @@ void conn_open(const struct accepted *a)
     list_push_back(&all->sockets, &c->socket_link);
     mutex_unlock(&all->sockets_lock);
     int one = 1;
-    setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &one, sizeof(one));
+    tcp_options_set(fd);
     setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &one, sizeof(one));
     addresses_note(c);
     c->principal = principal_new(PRINCIPAL_ANONYMOUS, -1);

@@ -1,0 +1,12 @@
+/* What a node asks of the kernel for its connections to other nodes and to clients. */
+#pragma once
+
+/*
+ * Sends small messages without delay, and lost ones again soon.
+ *
+ * A lost request or answer is often the only packet on its way, so only a timeout finds the loss.
+ * Linux doubles that timeout with each loss in a row: five cost over 6 s, and a lease or a write
+ * waits for that. Here the first seven cost 0.2 s each, as long as fewer than four packets are on
+ * their way. So large transfers still give way on a crowded link. With BBR, Linux may ignore this.
+ */
+void tcp_options_set(int fd);
