@@ -21,7 +21,7 @@
 
 #define HEALTH_PINGS       32 /* losses are counted among so many pings */
 #define HEALTH_LOSSES      4  /* so many of them make a lossy link */
-#define HEALTH_SPANS       8
+#define HEALTH_SPANS       8  /* a standstill is remembered in so many parts of the stall time */
 #define HEALTH_ALL_FOLDERS UINT64_MAX
 
 /* As in replication/replicas/folder_health.h. */
