@@ -9,6 +9,7 @@
  *
  * If the end removes the leader, a handover comes first (metadata_handover.c).
  */
+#include "coord/image/best_log.h"
 #include "coord/image/level.h"
 #include "coord/metadata/elect.h"
 #include "coord/metadata/metadata_internal.h"
@@ -195,15 +196,21 @@ void reassignment_settle(struct apply *a, struct uuid topic_id, int32_t index)
         replicas_set(a, topic_id, index, &target);
 }
 
-/* As in Kafka, a target without a further replica goes on adding those that it still names. */
+/* A move goes on adding the replicas that its new target still names. Beside a further replica,
+ * those that are in sync count as old ones, because they may be the last copies. The further ones
+ * come first: the controller knows a move by its first new replica. */
 static struct ids adding_of(const struct image *img, const struct image_partition *p,
                             const struct alter_reassignment *c)
 {
     struct ids adding = ids_without(c->replicas, c->replicas_count, p->replicas, p->replicas_count);
-    if (adding.count > 0 || level_of(img) < LEVEL_REPEATED_MOVES)
+    if (level_of(img) < LEVEL_REPEATED_MOVES)
         return adding;
-    struct ids dropped = ids_without(p->adding, p->adding_count, c->replicas, c->replicas_count);
-    return ids_without(p->adding, p->adding_count, dropped.items, dropped.count);
+    bool is_repeated = adding.count == 0;
+    FOR_EACH (id, p->adding, p->adding_count)
+        if (ids_contain(c->replicas, c->replicas_count, *id) &&
+            (is_repeated || !partition_has_member(p, *id)))
+            adding.items[adding.count++] = *id;
+    return adding;
 }
 
 static void begin(struct apply *a, struct uuid topic_id, const struct alter_reassignment *c)

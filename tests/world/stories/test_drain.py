@@ -4,7 +4,9 @@ import subprocess
 import threading
 import time
 
-from commands import BINARY, await_voters, command, run_at
+from confluent_kafka.admin import ConfigResource
+
+from commands import BINARY, await_voters, command, run_at, set_topic
 from load import Load
 from messages import ask
 from millrace_cluster import until
@@ -122,6 +124,19 @@ def test_only_an_empty_folder_takes_a_fully_drained_id(make_cluster):
         cluster.start_only(2)
     until(lambda: cluster.active(1) == {1, 2}, what="the new broker")
     until(lambda: carried(cluster, topic, 2) > 0, what="replicas for it")
+
+
+def test_a_drain_ends_although_it_took_over_a_move_that_gets_no_data(make_cluster):
+    cluster = make_cluster(5, auto_balance_check_interval_seconds=10)
+    topic = cluster.create_on("held", [1, 4], follower_replication_throttled_replicas="*")
+    for _ in range(8):
+        cluster.write(topic, [bytes(500_000)])
+    set_topic(cluster.bootstrap(), "3", "follower.replication.throttled.rate", "1",
+              ConfigResource.Type.BROKER)
+    assert run_at(cluster.address(1), "move", "start", topic, "--to", "3,4",
+                  "--yes").returncode == 0
+    assert drain(cluster, 4).returncode == 0
+    assert set(cluster.partition(topic).replicas) == {2, 5}
 
 
 def test_a_broker_answers_its_own_drain(make_cluster):

@@ -129,7 +129,6 @@ TEST(cancelling_goes_back)
     kit_deinit(&k);
 }
 
-/* Only an added replica is in sync, so the old replicas cannot take over without losing records. */
 TEST(a_move_that_is_asked_for_twice_stays_the_same)
 {
     for (int level = LEVEL_REPEATED_MOVES - 1; level <= LEVEL_REPEATED_MOVES; level++) {
@@ -162,19 +161,36 @@ TEST(a_target_without_a_further_replica_goes_on_adding_what_it_names)
 }
 
 /* Broker 3 may be one of the last copies by then. */
-TEST(a_cancel_keeps_what_a_move_added_before_it_got_a_further_replica)
+TEST(a_cancel_keeps_what_was_in_sync_before_the_move_got_a_further_replica)
+{
+    struct kit k;
+    begin(&k, 5);
+    kit_level(&k, LEVEL_REPEATED_MOVES);
+    assert_int_equal(reassign(&k, IDS(3, 5), 2, false), ERR_NONE);
+    assert_int_equal(kit_isr(&k, "t", IDS(1, 3), 2), ERR_NONE);
+    assert_int_equal(reassign(&k, IDS(3, 4), 2, false), ERR_NONE);
+    assert_int_equal(reassign(&k, NULL, -1, false), ERR_NONE);
+    const struct image_partition *p = kit_partition(&k, "t", 0);
+    assert_ids(p->replicas, p->replicas_count, 3, 5, 1, 2);
+    kit_deinit(&k);
+}
+
+TEST(a_replica_that_is_still_being_copied_stays_new_beside_a_further_one)
 {
     struct kit k;
     begin(&k, 4);
     kit_level(&k, LEVEL_REPEATED_MOVES);
     assert_int_equal(reassign(&k, IDS(3, 2), 2, false), ERR_NONE);
     assert_int_equal(reassign(&k, IDS(3, 4), 2, false), ERR_NONE);
-    assert_int_equal(reassign(&k, NULL, -1, false), ERR_NONE);
     const struct image_partition *p = kit_partition(&k, "t", 0);
-    assert_ids(p->replicas, p->replicas_count, 3, 2, 1);
+    assert_ids(p->adding, p->adding_count, 4, 3);
+    assert_int_equal(reassign(&k, NULL, -1, false), ERR_NONE);
+    p = kit_partition(&k, "t", 0);
+    assert_ids(p->replicas, p->replicas_count, 2, 1);
     kit_deinit(&k);
 }
 
+/* Only an added replica is in sync, so the old replicas cannot take over without losing records. */
 TEST(a_move_is_not_cancelled_onto_replicas_out_of_sync)
 {
     struct kit k;
