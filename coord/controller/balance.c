@@ -166,7 +166,6 @@ void balance_init(struct balance *b, const struct image *img, const struct balan
         int32_t id = (*broker)->node_id;
         bool drained = drain_is_wanted(img, id), active = image_broker_active(img, id) && !drained;
         bool cordoned = takes_none(img, id);
-        b->demoted = b->demoted || (active && broker_is_demoted(img, id));
         struct load l = {.node_id = id,
                          .rack = (*broker)->rack,
                          .active = active,

@@ -25,7 +25,6 @@ struct balance {
     const struct partition_set *stuck;
     struct balance_moves *out;
     int copying;        /* partitions that are getting new replicas now */
-    bool demoted;       /* a broker takes no replicas until it is well again */
     bool waiting;       /* a partition would move if all its replicas were in sync */
     int64_t *bytes;     /* sizes of all partitions, one topic after the other; NULL: not known */
     int64_t **of_topic; /* where each topic begins in `bytes` */

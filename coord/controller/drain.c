@@ -40,15 +40,24 @@ static enum error_code can_leave(const struct image_topic *topic, int32_t index,
     return ERR_NONE;
 }
 
+static bool remains(const struct image *img, int32_t node_id)
+{
+    return image_broker_active(img, node_id) && !drain_is_wanted(img, node_id) &&
+           !cordon_is_whole(img, node_id);
+}
+
+static int remaining_count(const struct image *img)
+{
+    int count = 0;
+    FOR_EACH (b, img->brokers, img->brokers_count)
+        count += remains(img, (*b)->node_id);
+    return count;
+}
+
 enum error_code drain_check(const struct image *img, int32_t node_id, char reason[200])
 {
-    int others = 0;
+    int others = remaining_count(img) - remains(img, node_id);
     enum error_code err = ERR_NONE;
-    FOR_EACH (b, img->brokers, img->brokers_count) {
-        int32_t id = (*b)->node_id;
-        others += id != node_id && image_broker_active(img, id) && !drain_is_wanted(img, id) &&
-                  !cordon_is_whole(img, id);
-    }
     FOR_EACH (topic, img->topics, img->topics_count) {
         for (int32_t i = 0; err == ERR_NONE && i < (*topic)->partitions_count; i++) {
             const struct image_partition *p = &(*topic)->partitions[i];
@@ -75,6 +84,18 @@ static void leaving_find(const struct image *img, struct drain *d)
     }
 }
 
+/* A broker that the partition's move would leave, and that can keep its replica instead. */
+static struct load *keeper_find(struct balance *b, const struct image_partition *p,
+                                const struct balance_move *m)
+{
+    FOR_EACH (l, b->loads.items, b->loads.count)
+        if (l->can_take && ids_contain(p->removing, p->removing_count, l->node_id) &&
+            ids_contain(p->isr, p->isr_count, l->node_id) &&
+            !ids_contain(m->replicas, m->replicas_count, l->node_id))
+            return l;
+    return NULL;
+}
+
 /* Chooses the broker that gets a replica in place of a drained one. Brokers on a rack without a
  * replica come first, then those that are not demoted, then those with the fewest replicas. */
 static struct load *drain_target(struct drain *d, int32_t t, int32_t id,
@@ -99,13 +120,13 @@ static struct load *drain_target(struct drain *d, int32_t t, int32_t id,
         if (better)
             best = l;
     }
-    return best;
+    return best != NULL ? best : keeper_find(b, p, m);
 }
 
 /* Moves all replicas off drained brokers in one move. It replaces a current move, because that one
  * ends only when all of its target is in sync. One of these brokers may be drained now and dead, or
  * a new replica may receive no data. The brokers' own topics shrink with the cluster, as they have
- * grown with it. */
+ * grown with it, but not because a broker that remains can take nothing for now. */
 static void drain_partition(struct drain *d, int32_t t, int32_t index)
 {
     struct balance *b = &d->b;
@@ -114,6 +135,7 @@ static void drain_partition(struct drain *d, int32_t t, int32_t index)
     const struct set_partition *stuck = balance_stuck(b, topic, index);
     bool dead = stuck != NULL && stuck->epoch == STUCK_DEAD;
     struct balance_move m = {.topic = topic->name, .partition = index, .from = -1, .to = -1};
+    int factor = p->replicas_count - p->removing_count;
     for (int i = 0; i < p->replicas_count; i++) {
         int32_t id = p->replicas[i];
         if (ids_contain(p->removing, p->removing_count, id))
@@ -123,7 +145,9 @@ static void drain_partition(struct drain *d, int32_t t, int32_t index)
                      !ids_contain(p->isr, p->isr_count, id));
         struct load *to = goes ? drain_target(d, t, id, &m) : NULL;
         b->out->left_out = b->out->left_out || (goes && to == NULL);
-        if (goes && to == NULL && !d->unasked && !b->demoted && topic_follows_brokers(topic)) {
+        if (goes && to == NULL && !d->unasked && topic_follows_brokers(topic) &&
+            !remains(b->img, id) && factor > remaining_count(b->img)) {
+            factor--;
             m.from = id;
             m.shrinks = true;
             continue;

@@ -102,6 +102,19 @@ def test_c61_dead_broker_is_drained_and_its_replicas_are_made_anew(make_cluster)
     load.check(cluster.bootstrap())
 
 
+def test_a_new_broker_that_dies_while_it_is_filled_is_drained(cluster):
+    topic = cluster.create_topic("returns", PARTITIONS)
+    for partition in range(PARTITIONS):
+        cluster.write(topic, [bytes(500_000)], partition)
+    for source in cluster.ids():
+        MODEL.links[source][4].bytes_per_s = 100_000
+    cluster.run("add")
+    until(lambda: carried(cluster, topic, 4) > 0, what="a move to the new broker")
+    cluster.kill(4)
+    assert drain(cluster, 4).returncode == 0
+    assert all(set(p.isr) == {1, 2, 3} for p in cluster.seen_by(1, topic).values())
+
+
 def test_c61_drain_is_refused_with_the_reason(cluster):
     voter = drain(cluster, 2)
     assert voter.returncode == 1 and "one of 3 voters of the quorum" in voter.stderr

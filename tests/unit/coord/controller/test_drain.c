@@ -3,6 +3,9 @@
 #include "balance_kit.h"
 
 #include "coord/image/demotion.h"
+#include "coord/image/topic_name.h"
+#include "proto/base/logging.h"
+#include "proto/base/rng.h"
 
 static int64_t drain_looks(struct kit *k, struct controller *c, int64_t now_ms)
 {
@@ -71,11 +74,64 @@ TEST(a_move_that_one_broker_holds_up_bars_no_other_broker_from_a_drain)
     struct balance_moves moves = {0};
     partition_set_push(&stuck, image_find_topic(kit_image(&k), c.topic)->id, 0, STUCK_DEAD);
     drain_next(kit_image(&k), &stuck, 10, &moves);
-    assert_int_equal(moves.list.count, 1);
-    assert_true(slice_equals_text(moves.list.items[0].topic, "other"));
-    assert_int_equal(moves.list.items[0].to, 4);
+    assert_int_equal(moves.list.count, 2);
+    FOR_EACH (m, moves.list.items, moves.list.count)
+        assert_int_equal(m->to, slice_equals_text(m->topic, "other") ? 4 : 2);
     vec_deinit(&moves.list);
     partition_set_deinit(&stuck);
+    kit_deinit(&k);
+}
+
+TEST(a_new_broker_that_dies_while_it_is_filled_can_be_drained)
+{
+    struct kit k;
+    struct controller *c = begin(&k, 3);
+    int64_t now_ms = drain_looks(&k, c, 1000050);
+    join(&k, 4, NULL);
+    for (int i = 0; i < 10; i++)
+        look(&k, c, now_ms += 1000);
+    assert_true(drain_left(kit_image(&k), 4) > 0);
+    assert_int_equal(KIT_FENCE(&k, 4), ERR_NONE);
+    set_broker(&k, 4, BROKER_DRAIN, SLICE("true"));
+    drain_looks(&k, c, now_ms);
+    assert_int_equal(drain_left(kit_image(&k), 4), 0);
+    end(&k, c);
+}
+
+/* Returns how many replicas the drain gives a partition that receives no data; 0: it waits. */
+static int replicas_after_standstill(struct kit *k, struct uuid topic_id)
+{
+    struct partition_set stuck = {0};
+    struct balance_moves moves = {0};
+    partition_set_push(&stuck, topic_id, 0, STUCK_DEAD);
+    drain_next(kit_image(k), &stuck, 10, &moves);
+    int count = moves.list.count > 0 ? moves.list.items[0].replicas_count : 0;
+    vec_deinit(&moves.list);
+    partition_set_deinit(&stuck);
+    return count;
+}
+
+TEST(an_own_topic_shrinks_with_the_cluster_and_not_for_a_standstill)
+{
+    struct kit k;
+    kit_init(&k);
+    kit_level(&k, LEVEL_NOW);
+    kit_brokers(&k, 5);
+    int32_t old[] = {1, 2, 3}, target[] = {1, 4, 5};
+    struct create_topic t = {.name = SLICE("__millrace_queues"),
+                             .topic_id = {QUEUES_TOPIC_ID},
+                             .partitions = -1,
+                             .replication_factor = -1,
+                             .assignments = &(struct command_assignment){0, old, 3},
+                             .assignments_count = 1};
+    assert_int_equal(KIT_RUN(&k, create_topic, &t), ERR_NONE);
+    set_broker(&k, 2, BROKER_DRAIN, SLICE("true"));
+    set_broker(&k, 3, BROKER_DRAIN, SLICE("true"));
+    struct alter_reassignment c = {.topic = t.name, .replicas = target, .replicas_count = 3};
+    assert_int_equal(KIT_RUN(&k, alter_reassignment, &c), ERR_NONE);
+    assert_int_equal(replicas_after_standstill(&k, t.topic_id), 0);
+    assert_int_equal(KIT_FENCE(&k, 5), ERR_NONE);
+    assert_int_equal(replicas_after_standstill(&k, t.topic_id), 2);
     kit_deinit(&k);
 }
 
@@ -144,4 +200,58 @@ TEST(a_slow_broker_takes_the_replicas_that_no_other_can)
     demotion_set(&k, 4, DEMOTION_NONE);
     finish_moves(&k);
     end(&k, c);
+}
+
+/* Gives a partition three brokers in a row. The move may be refused. */
+static void move_by_chance(struct kit *k, struct rng *r, int brokers)
+{
+    int32_t first = (int32_t)rng_below(r, (uint64_t)brokers), target[3];
+    for (int i = 0; i < 3; i++)
+        target[i] = (first + i) % brokers + 1;
+    struct alter_reassignment c = {.topic = SLICE("a"),
+                                   .partition = (int32_t)rng_below(r, 20),
+                                   .replicas = target,
+                                   .replicas_count = 3};
+    KIT_RUN(k, alter_reassignment, &c);
+}
+
+static bool has_last_copy(struct kit *k, int32_t id)
+{
+    bool has = false;
+    for (int32_t i = 0; i < 20; i++)
+        has |= kit_partition(k, "a", i)->isr_count == 1 && kit_partition(k, "a", i)->leader == id;
+    return has;
+}
+
+/* Three brokers stay. The others join, and are drained at any moment, alive or dead. */
+TEST(every_drain_ends_whatever_moves_it_meets)
+{
+    log_set_level(LOG_LEVEL_WARN);
+    for (uint64_t seed = 1; seed <= 100; seed++) {
+        struct kit k;
+        struct rng r;
+        rng_init(&r, seed);
+        struct controller *c = begin(&k, 3);
+        int brokers = 4 + (int)rng_below(&r, 3);
+        int32_t first = (int32_t)rng_below(&r, (uint64_t)brokers);
+        int64_t now_ms = 1000050;
+        for (int32_t id = 4; id <= brokers; id++)
+            join(&k, id, NULL);
+        for (int leaving = 0; leaving < brokers - 3; leaving++) {
+            for (int steps = (int)rng_below(&r, 12); steps > 0; steps--) {
+                look(&k, c, now_ms += 1000);
+                move_by_chance(&k, &r, brokers);
+                if (rng_below(&r, 4) == 0)
+                    finish_moves_but(&k, 1 + (int32_t)rng_below(&r, (uint64_t)brokers));
+            }
+            int32_t id = (first + leaving) % brokers + 1;
+            if (rng_below(&r, 2) == 0 && !has_last_copy(&k, id))
+                assert_int_equal(KIT_FENCE(&k, id), ERR_NONE);
+            set_broker(&k, id, BROKER_DRAIN, SLICE("true"));
+        }
+        drain_looks(&k, c, now_ms);
+        if (drain_goes_on(kit_image(&k)))
+            fail_msg("a drain of seed %d does not end", (int)seed);
+        end(&k, c);
+    }
 }
