@@ -4,6 +4,7 @@
 #include "coord/controller/balance_internal.h"
 #include "coord/image/cordon.h"
 #include "coord/image/image_internal.h"
+#include "coord/image/level.h"
 #include "coord/image/topic_name.h"
 
 int32_t drain_left(const struct image *img, int32_t node_id)
@@ -84,16 +85,32 @@ static void leaving_find(const struct image *img, struct drain *d)
     }
 }
 
-/* A broker that the partition's move would leave, and that can keep its replica instead. */
+static bool target_has_rack(const struct balance *b, const struct image_partition *p,
+                            const struct balance_move *m, struct slice rack)
+{
+    FOR_EACH (l, b->loads.items, b->loads.count) {
+        bool stays = l->active && ids_contain(p->replicas, p->replicas_count, l->node_id) &&
+                     !ids_contain(p->removing, p->removing_count, l->node_id);
+        if ((stays || ids_contain(m->replicas, m->replicas_count, l->node_id)) &&
+            slice_equal(l->rack, rack))
+            return true;
+    }
+    return false;
+}
+
+/* A broker that the partition's move would leave, and that can keep its replica instead. Below
+ * LEVEL_WHOLE_MOVES, such a move would end before its other replicas are in sync. */
 static struct load *keeper_find(struct balance *b, const struct image_partition *p,
                                 const struct balance_move *m)
 {
+    struct load *best = NULL;
     FOR_EACH (l, b->loads.items, b->loads.count)
         if (l->can_take && ids_contain(p->removing, p->removing_count, l->node_id) &&
             ids_contain(p->isr, p->isr_count, l->node_id) &&
-            !ids_contain(m->replicas, m->replicas_count, l->node_id))
-            return l;
-    return NULL;
+            !ids_contain(m->replicas, m->replicas_count, l->node_id) &&
+            (best == NULL || target_has_rack(b, p, m, best->rack)))
+            best = l;
+    return level_of(b->img) >= LEVEL_WHOLE_MOVES ? best : NULL;
 }
 
 /* Chooses the broker that gets a replica in place of a drained one. Brokers on a rack without a

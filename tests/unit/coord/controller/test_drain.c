@@ -98,6 +98,30 @@ TEST(a_new_broker_that_dies_while_it_is_filled_can_be_drained)
     end(&k, c);
 }
 
+TEST(the_replica_that_stays_in_place_of_a_drained_one_is_in_another_rack)
+{
+    for (int level = LEVEL_FIRST; level <= LEVEL_NOW; level++) {
+        struct kit k;
+        kit_init(&k);
+        kit_level(&k, level);
+        const char *racks[] = {"a", "b", "a", "c"};
+        for (int32_t id = 1; id <= 4; id++)
+            join(&k, id, racks[id - 1]);
+        assert_int_equal(kit_topic_on(&k, "t", "1", IDS(1, 2), 2), ERR_NONE);
+        struct alter_reassignment c = {
+            .topic = SLICE("t"), .replicas = (int32_t[]){3, 4}, .replicas_count = 2};
+        assert_int_equal(KIT_RUN(&k, alter_reassignment, &c), ERR_NONE);
+        set_broker(&k, 4, BROKER_DRAIN, SLICE("true"));
+        struct balance_moves moves = {0};
+        drain_next(kit_image(&k), NULL, 10, &moves);
+        assert_int_equal(moves.list.count, level >= LEVEL_WHOLE_MOVES);
+        FOR_EACH (m, moves.list.items, moves.list.count)
+            assert_ids(m->replicas, m->replicas_count, 3, 2);
+        vec_deinit(&moves.list);
+        kit_deinit(&k);
+    }
+}
+
 /* Returns how many replicas the drain gives a partition that receives no data; 0: it waits. */
 static int replicas_after_standstill(struct kit *k, struct uuid topic_id)
 {
