@@ -516,12 +516,7 @@ void request_when_all(struct request *req, int64_t timeout_ms, void (*ready)(str
 void request_when_any(struct request *req, int64_t timeout_ms, void (*ready)(struct request *))
 {
     req->any = true;
-    bool now = req->settled_any || timeout_ms <= 0;
-    wait_begin(req, timeout_ms, ready);
-    if (!now)
-        return;
-    waits_remove(req, ERR_NONE);
-    advance(req);
+    wait_begin(req, req->settled_any ? 0 : timeout_ms, ready);
 }
 
 struct each {

@@ -143,7 +143,8 @@ void request_drop_frame(struct request *req) ON(NET);
  * remaining waits end with ERR_REQUEST_TIMED_OUT. */
 void request_when_all(struct request *req, int64_t timeout_ms, void (*ready)(struct request *))
     ON(NET);
-/* Calls `ready` at the first outcome, or after timeout_ms. */
+/* Calls `ready` at the first outcome, or after timeout_ms. It never does so before it returns: a
+ * handler that waits again and again would fill the stack, and hold up its thread. */
 void request_when_any(struct request *req, int64_t timeout_ms, void (*ready)(struct request *))
     ON(NET);
 

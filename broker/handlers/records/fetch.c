@@ -373,7 +373,8 @@ static void round_run(struct request *req)
     }
     req->awaits_output = st->plan.streams && output_size(&req->conn->output) > 0;
     int32_t most = bytes_most(req, st);
-    int32_t enough = MIN(in->min_bytes, most - most / 8); /* whole batches rarely fill it */
+    /* Whole batches rarely fill an answer. A follower can wait only for its next record. */
+    int32_t enough = MIN(in->min_bytes, st->replica_id >= 0 ? 1 : most - most / 8);
     struct fetch_round round = {.bytes_left = most};
     plan_extend(req, st, &round);
     fetch_read_all(req, st, &round);

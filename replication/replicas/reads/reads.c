@@ -42,7 +42,9 @@ static enum error_code read_locked(struct replica *r, const struct replica_read 
     enum error_code err = check_role(p, in->current_leader_epoch, in->any_role);
     if (err != ERR_NONE)
         return err;
-    if (in->aborted != NULL && log_is_doubted(partition_log(p)))
+    /* No request can wait for a failing replica, so a Fetch that finds nothing would spin. */
+    if (ENTRY(r)->state == REPLICA_FAILING ||
+        (in->aborted != NULL && log_is_doubted(partition_log(p))))
         return ERR_KAFKA_STORAGE_ERROR;
     *better = better_of(p, in);
     int32_t bytes_max = *better >= 0 ? -1 : in->bytes_max;

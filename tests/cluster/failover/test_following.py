@@ -89,6 +89,9 @@ def test_a_follower_that_asks_for_no_bytes_gets_none_and_its_request_waits(make_
         assert 2 <= reads() - before < 50  # the record does not wake it again and again
         assert b"value" in fetched(replica=follower, partition_max_bytes=1)
         assert b"value" in fetched(partition_max_bytes=0)  # a consumer, as in Kafka
+        before = reads()
+        assert b"value" in fetched(replica=follower, min_bytes=10_000)
+        assert reads() - before < 50  # nor does a record that is too small for it
 
 
 def test_empty_replica_begins_where_its_leader_does(make_cluster):

@@ -7,6 +7,7 @@
 
 #include "replication/log/log_internal.h"
 #include "replication/partition/partition_internal.h"
+#include "replication/replicas/reads/reads.h"
 #include "replication/replicas/replicas_internal.h"
 
 static struct partition any_partition;
@@ -77,6 +78,10 @@ REPLICAS_TEST(a_log_that_fails_during_a_flush_is_closed_after_it)
     replica_offline(ENTRY(r), "test");
     mutex_unlock(&r->lock);
     assert_int_equal(state_of(r), REPLICA_FAILING);
+    /* A request cannot wait for it, so a read must not send it to wait. */
+    struct replica_read want = {.current_leader_epoch = -1, .last_fetched_epoch = -1};
+    struct partition_read read;
+    assert_int_equal(replica_read(r, &want, &read, &(int32_t){0}), ERR_KAFKA_STORAGE_ERROR);
     gate_set(false);
     AWAIT(state_of(r) == REPLICA_FAILED);
     replicas_remove(rs, topic_t, 0);
