@@ -189,11 +189,12 @@ static bool propose(struct session *s, enum command_kind kind, int64_t now_ms)
     return true;
 }
 
-/* Whether the registered process of this broker has ended, or is cut off. */
+/* Whether the registered process of this broker has ended, or is cut off. A fence that is proposed
+ * cannot be taken back, so a later hello changes nothing. */
 static bool is_dead(const struct controller *c, const struct session *s,
                     const struct image_broker *b, int64_t now_ms)
 {
-    return !uuid_equal(s->incarnation, b->incarnation) ||
+    return !uuid_equal(s->incarnation, b->incarnation) || s->fence_epoch == b->epoch ||
            now_ms - s->heard_ms >= c->options.session_timeout_ms;
 }
 
@@ -249,10 +250,11 @@ static bool fence_dead(struct controller *c, const struct image *img, int64_t no
         if ((b->fenced && !b->starting) || s == NULL || !is_dead(c, s, b, now_ms) ||
             (s->fence_epoch == b->epoch && now_ms - s->fence_ms < REPEAT_MS))
             continue;
+        bool is_new = s->fence_epoch != b->epoch;
         s->fence_epoch = b->epoch;
         s->fence_ms = now_ms;
         vec_push(&dead, ((struct broker_change){b->node_id, b->epoch}));
-        if (uuid_equal(s->incarnation, b->incarnation))
+        if (is_new && uuid_equal(s->incarnation, b->incarnation))
             LOG_WARN("fencing a broker", "node_id=%d reason=%s silent_ms=%ld", b->node_id,
                      s->refused ? "nobody_listens_there" : "session_timeout",
                      (long)(s->refused ? s->silent_ms : now_ms - s->heard_ms));
@@ -350,7 +352,8 @@ static void hello_of_registered(const struct image *img, const struct image_brok
     else if (s->fenced_index < 0)
         s->fenced_index = img->index;
     answer->broker_epoch = b->epoch;
-    answer->fenced = b->fenced;
+    bool is_being_fenced = s->fence_epoch == b->epoch; /* a lease would outlast its roles */
+    answer->fenced = b->fenced || is_being_fenced;
     answer->should_shutdown = hello->want_shutdown && (b->shutting_down || b->fenced);
 
     struct broker_change change = {.node_id = b->node_id, .broker_epoch = b->epoch};
@@ -358,7 +361,7 @@ static void hello_of_registered(const struct image *img, const struct image_brok
     if (hello->want_shutdown) {
         if (!b->shutting_down && propose(s, COMMAND_SHUTDOWN_BROKER, now_ms))
             command_encode_shutdown_broker(controller_effects_add(fx), &change);
-    } else if (b->fenced && !b->shutting_down && caught_up) {
+    } else if (b->fenced && !is_being_fenced && !b->shutting_down && caught_up) {
         if (propose(s, COMMAND_UNFENCE_BROKER, now_ms))
             command_encode_unfence_broker(controller_effects_add(fx), &change);
     }

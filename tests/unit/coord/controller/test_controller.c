@@ -148,6 +148,28 @@ TEST(silence_fences_after_the_session_timeout)
     bench_deinit(&b);
 }
 
+TEST(a_broker_gets_no_lease_once_its_fence_is_proposed)
+{
+    struct bench b;
+    bench_init(&b);
+    for (int i = 0; i < 3; i++)
+        hello(&b, 1, 1, 1);
+    assert_false(b.answer.fenced);
+    tick(&b, TIMEOUT - 100);
+    struct controller_effects fx = {0};
+    controller_tick(b.c, kit_image(&b.k), b.now_ms += 100, &fx);
+    assert_int_equal(fx.commands.count, 1);
+    controller_effects_deinit(&fx); /* the command is on its way, or lost */
+    hello(&b, 1, 1, 1);
+    assert_true(b.answer.fenced);
+    tick(&b, 1000);
+    assert_true(fenced(&b, 1));
+    for (int i = 0; i < 2; i++)
+        hello(&b, 1, 1, 1);
+    assert_false(b.answer.fenced);
+    bench_deinit(&b);
+}
+
 TEST(who_is_heard_but_granted_nothing_is_not_fenced)
 {
     struct bench b;
