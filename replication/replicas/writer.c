@@ -307,12 +307,23 @@ static void demand(struct writer *w) HOLDS(w->lock)
     rest_cut(&w->rest);
 }
 
+/* After a start, the first flush of each log would need several syncs. So all wait for the
+ * journal. */
+static void resume(struct writer *w) HOLDS(w->lock)
+{
+    if (!w->dir->had_journal || w->started)
+        return;
+    demand(w);
+    w->awaited = w->demanded;
+}
+
 /* Opening takes as long as seven syncs. So flushes go on beside it, unless a crowd of them would
  * need many more. */
 static bool takes_flush(struct writer *w, const struct log *log) HOLDS(w->lock)
 {
     if (w->stopping || w->journal != NULL)
         return !w->stopping && !journal_is_broken(w->journal);
+    resume(w); /* after a crash, the logs are flushed before the node has joined its cluster */
     w->demand.waiting += log_has_new_files(log) ? FILE_SYNCS : 1;
     int32_t wanted = w->dir->owner->options.journal.after_flushes;
     bool crowded = w->demand.waiting >= wanted;
@@ -341,11 +352,8 @@ bool writer_take(struct writer *w, struct replica_entry *e)
 void writer_resume(struct writer *w)
 {
     mutex_lock(&w->lock);
-    if (w->dir->had_journal && w->dir->owner->options.journal.bytes > 0 && w->journal == NULL &&
-        !w->stopping) {
-        demand(w);
-        w->awaited = w->demanded; /* the first flush of each log would need several syncs */
-    }
+    if (w->dir->owner->options.journal.bytes > 0 && !w->stopping)
+        resume(w);
     mutex_unlock(&w->lock);
 }
 

@@ -375,3 +375,15 @@ JOURNAL_TEST(a_folder_that_had_a_journal_begins_with_one)
     }
     replicas_close(rs);
 }
+
+JOURNAL_TEST(after_a_crash_a_flush_waits_for_the_journal_before_the_cluster_is_known)
+{
+    struct replicas *rs = start();
+    acked(rs, leader(rs, 0));
+    disk.options.journal.after_flushes = 1000;
+    lose_power(rs);
+    rs = start();
+    acked(rs, leader(rs, 0));
+    assert_true(writer_counts(rs, 0)->of[JOURNAL_ENTRIES] > 0);
+    replicas_close(rs);
+}
