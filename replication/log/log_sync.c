@@ -7,13 +7,14 @@
 #include "proto/base/mutant.h"
 #include "replication/log/log_internal.h"
 
-#define SYNCS_MAX 45 /* five for each segment of a flush, and five for the log */
+#define SEGMENTS_MAX ARRAY_COUNT(((struct log_flush *)0)->segments)
+#define SYNCS_MAX    ((int)SEGMENTS_MAX * 4 + 4) /* for each segment of a flush, and for the log */
 
 enum sync_kind { BATCHES, OFFSETS, TIMES, TXNS, FOLDER, METADATA, EPOCHS, PARENT };
 
 struct sync {
     enum sync_kind kind;
-    const struct log *log;
+    const struct syncs *all;
     struct segment *seg;
     pthread_t thread;
     bool started;
@@ -24,6 +25,8 @@ struct syncs {
     const struct log *log;
     struct sync of[SYNCS_MAX];
     int count;
+    struct segment *unnamed[SEGMENTS_MAX]; /* one sync of the folder serves them all */
+    int unnamed_count;
 };
 
 static int sync_do(enum sync_kind kind, const struct log *log, struct segment *seg)
@@ -57,16 +60,17 @@ static int sync_do(enum sync_kind kind, const struct log *log, struct segment *s
 static void sync_run(void *arg)
 {
     struct sync *s = arg;
-    s->err = sync_do(s->kind, s->log, s->seg);
-    if (s->err == 0 && s->kind == FOLDER && s->seg != NULL)
-        atomic_store(&s->seg->named, true);
+    s->err = sync_do(s->kind, s->all->log, s->seg);
+    if (s->err == 0 && s->kind == FOLDER)
+        FOR_EACH (seg, s->all->unnamed, s->all->unnamed_count)
+            atomic_store(&(*seg)->named, true);
 }
 
 static void add(struct syncs *all, enum sync_kind first, enum sync_kind last, struct segment *seg)
 {
     for (enum sync_kind kind = first; kind <= last; kind++) {
         CHECK(all->count < SYNCS_MAX);
-        all->of[all->count++] = (struct sync){.kind = kind, .log = all->log, .seg = seg};
+        all->of[all->count++] = (struct sync){.kind = kind, .all = all, .seg = seg};
     }
 }
 
@@ -97,21 +101,23 @@ static int run_all(struct syncs *all, int helpers)
 static int sync_files(const struct log *log, const struct log_flush *flush)
 {
     struct syncs all = {.log = log};
+    struct segment *seg = NULL;
+    bool sealed = false;
     for (int i = 0; i < flush->segments_count; i++) {
-        struct segment *seg = flush->segments[i];
+        seg = flush->segments[i];
         /* If it is sealed later, its last batches may need another flush. */
-        bool sealed = atomic_load(&seg->sealed);
+        sealed = atomic_load(&seg->sealed);
         add(&all, BATCHES, sealed ? TXNS : BATCHES, seg);
-        /* The next segment may come through the journal, and the indexes need their names. */
-        if (!atomic_load(&seg->named) || (sealed && i + 1 == flush->segments_count))
-            add(&all, FOLDER, FOLDER, seg);
+        if (!atomic_load(&seg->named))
+            all.unnamed[all.unnamed_count++] = seg;
     }
     if (flush->first)
         add(&all, METADATA, PARENT, NULL);
-    if (flush->epochs) {
+    else if (flush->epochs)
         add(&all, EPOCHS, EPOCHS, NULL);
-        add(&all, FOLDER, FOLDER, NULL);
-    }
+    /* After a sealed one, the next may come through the journal, and the indexes need names. */
+    if (all.unnamed_count > 0 || sealed || flush->epochs)
+        add(&all, FOLDER, FOLDER, seg);
     return run_all(&all, flush->helpers);
 }
 

@@ -285,6 +285,23 @@ LOG_TEST(an_epoch_is_durable_with_its_first_record)
     log_close(log);
 }
 
+LOG_TEST(a_flush_syncs_the_folder_once_for_all_new_segments_and_epochs)
+{
+    struct log_config config = small_segments();
+    struct log *log = open_new(&config);
+    append(log, 1, 3);
+    assert_int_equal(flush(log), ERR_NONE);
+    while (log->segments.count < 4)
+        append(log, 1, 4);
+    faults.dir_syncs = 0;
+    assert_int_equal(flush(log), ERR_NONE);
+    assert_int_equal(faults.dir_syncs, 1);
+    append(log, 1, 4);
+    assert_int_equal(flush(log), ERR_NONE);
+    assert_int_equal(faults.dir_syncs, 1);
+    log_close(log);
+}
+
 LOG_TEST(follower_takes_batches_with_gaps_epochs_and_a_partial_tail)
 {
     struct log_config config = small_segments();
