@@ -13,7 +13,8 @@ struct harm {
     int64_t cut_ms[BROKERS + 1]; /* likewise, by the peer that it does not reach */
     int8_t losses[BROKERS + 1];
     int64_t large_ms; /* since when one call lasts, while other syncs end */
-    bool full, stale, two_folders, second_full;
+    int64_t lacked;   /* entries of the metadata log, although it applies some */
+    bool full, stale, two_folders, second_full, silent;
     struct health_advice advice;
 };
 
@@ -23,6 +24,9 @@ struct world {
     int64_t now_ms;
     struct harm of[BROKERS + 1];
     struct health_standstill stood[BROKERS + 1];
+    size_t commands;
+    int ends; /* of demotions */
+    bool loses_commands;
 };
 
 static void report(struct world *w, int32_t id)
@@ -41,7 +45,7 @@ static void report(struct world *w, int32_t id)
     demotion_partitions_add(&list, kit_uuid('T', 1), 0);
     FOR_EACH (f, folders, 1 + h->two_folders)
         health_standstill_note(&w->stood[id], f, 2000, w->now_ms);
-    int64_t index = h->stale ? 1 : w->k.index;
+    int64_t index = h->stale ? 1 : w->k.index - h->lacked;
     struct health_report r = {folders,
                               1 + h->two_folders,
                               links,
@@ -63,9 +67,11 @@ static void pass(struct world *w, int64_t ms)
         struct controller_effects fx = {0};
         w->now_ms += STEP_MS;
         for (int32_t id = 1; id <= BROKERS; id++)
-            report(w, id);
-        (void)demotions_tick(&w->d, kit_image(&w->k), w->now_ms, &fx);
-        FOR_EACH (command, fx.commands.items, fx.commands.count)
+            if (!w->of[id].silent)
+                report(w, id);
+        w->ends += demotions_tick(&w->d, kit_image(&w->k), w->now_ms, &fx);
+        w->commands += fx.commands.count;
+        FOR_EACH (command, fx.commands.items, w->loses_commands ? 0 : fx.commands.count)
             assert_int_equal(kit_run(&w->k, command), ERR_NONE);
         controller_effects_deinit(&fx);
     }
@@ -473,6 +479,90 @@ KIT_TEST(a_demoted_broker_has_no_lease_until_it_knows_it)
     w->of[3].stale = false;
     assert_string_equal(after(w, STEP_MS), ",,stuck");
     assert_false(w->of[3].advice.no_lease);
+}
+
+KIT_TEST(a_broker_that_knows_its_demotion_has_a_lease_although_it_lags)
+{
+    struct world *w = *state;
+    w->of[2].lacked = 1;
+    w->of[3].full = true;
+    assert_string_equal(after(w, 500), ",,stuck");
+    assert_false(w->of[2].advice.no_lease);
+    assert_int_equal(kit_topic(&w->k, "later", 1, 1), ERR_NONE);
+    w->of[3].lacked = 1;
+    pass(w, STEP_MS);
+    assert_false(w->of[3].advice.no_lease);
+}
+
+KIT_TEST(a_broker_that_is_always_behind_but_goes_on_is_not_stale)
+{
+    struct world *w = *state;
+    w->of[3].lacked = 1;
+    for (int i = 0; i < 20; i++) {
+        assert_int_equal(KIT_UNFENCE(&w->k, 1), ERR_NONE); /* any entry */
+        assert_string_equal(after(w, 1000), ",,");
+    }
+}
+
+KIT_TEST(lost_commands_are_repeated_each_second_until_they_are_applied)
+{
+    struct world *w = *state;
+    w->loses_commands = w->of[3].stale = true;
+    assert_string_equal(after(w, 2000 + 3000), ",,");
+    assert_int_equal(w->commands, 3 * 2); /* a demotion and a fence */
+    w->loses_commands = false;
+    assert_string_equal(after(w, 10000), ",,stuck");
+    assert_int_equal(w->commands, 4 * 2);
+}
+
+KIT_TEST(the_last_report_of_a_silent_broker_counts_neither_then_nor_later)
+{
+    struct world *w = *state;
+    w->of[3] = (struct harm){.sync_us = 500000, .stale = true};
+    pass(w, STEP_MS);
+    w->of[3].silent = true;
+    assert_string_equal(after(w, 10000), ",,");
+    w->of[3] = (struct harm){.stale = true};
+    assert_string_equal(after(w, 1000), ",,");
+}
+
+KIT_TEST(a_link_is_not_silent_while_its_end_is_fenced)
+{
+    struct world *w = *state;
+    assert_int_equal(KIT_FENCE(&w->k, 2), ERR_NONE);
+    w->of[1].cut_ms[2] = w->now_ms;
+    assert_string_equal(after(w, 10000), ",,");
+    assert_int_equal(KIT_UNFENCE(&w->k, 2), ERR_NONE);
+    assert_string_equal(after(w, 2000 - STEP_MS), ",,");
+    assert_string_equal(after(w, STEP_MS), ",unreached,");
+}
+
+KIT_TEST(a_broker_is_not_judged_while_it_stops_or_starts)
+{
+    struct world *w = *state;
+    w->of[2].full = w->of[3].full = true;
+    assert_int_equal(KIT_SHUTDOWN(&w->k, 2), ERR_NONE);
+    report(w, 3); /* of its former process */
+    assert_int_equal(KIT_FENCE(&w->k, 3), ERR_NONE);
+    assert_int_equal(kit_register(&w->k, 3, 2, -1, NULL), ERR_NONE);
+    assert_string_equal(after(w, 10000), ",,");
+    assert_int_equal(KIT_UNFENCE(&w->k, 3), ERR_NONE);
+    assert_string_equal(after(w, STEP_MS), ",,stuck");
+}
+
+KIT_TEST(a_slow_broker_that_has_recovered_says_so_while_it_waits)
+{
+    struct world *w = *state;
+    for (int times = 1; times <= 2; times++) {
+        w->of[1].sync_us = 500000;
+        assert_string_equal(after(w, 4000), "slow,,");
+        assert_int_equal(w->ends, times - 1);
+        w->of[1].sync_us = 0;
+        assert_string_equal(after(w, DEMOTION_WAIT_MS), times == 1 ? ",," : "slow,,");
+    }
+    assert_true(
+        slice_equals_text(broker(w, 1)->demotion.cause,
+                          "it has recovered, but waits to lead again, as it failed before"));
 }
 
 KIT_TEST(one_end_of_a_cut_link_gives_way)

@@ -48,6 +48,11 @@ static uint32_t absent(struct kit *k)
     return partition_absent(kit_image(k), image_find_topic(kit_image(k), SLICE("t")), 0);
 }
 
+static uint32_t in_reserve(struct kit *k)
+{
+    return partition_in_reserve(kit_image(k), image_find_topic(kit_image(k), SLICE("t")), 0);
+}
+
 static int slots_of(struct kit *k, int32_t id)
 {
     int count = 0;
@@ -212,6 +217,60 @@ TEST(a_move_lets_a_slow_replica_in_only_for_its_end)
     else
         EXPECT(&k, "t", 1, 1, 2, 4);
     kit_deinit(&k);
+}
+
+TEST(a_move_lets_all_slow_replicas_in_unless_one_of_them_is_down)
+{
+    struct kit k;
+    kit_init(&k);
+    kit_level(&k, LEVEL_NOW);
+    kit_brokers(&k, 5);
+    assert_int_equal(kit_topic_on(&k, "t", "1", IDS(1, 2, 3), 3), ERR_NONE);
+    assert_int_equal(KIT_FENCE(&k, 3), ERR_NONE); /* the move does not wait for what it removes */
+    demote(&k, 4, DEMOTION_SLOW);
+    demote(&k, 5, DEMOTION_SLOW);
+    struct alter_reassignment c = {
+        .topic = SLICE("t"), .replicas = (int32_t[]){1, 4, 5}, .replicas_count = 3};
+    assert_int_equal(KIT_RUN(&k, alter_reassignment, &c), ERR_NONE);
+    assert_ids(kit_partition(&k, "t", 0)->replicas, 5, 1, 4, 5, 2, 3);
+    assert_int_equal(absent(&k), 16);
+    assert_int_equal(in_reserve(&k), 0);
+    assert_int_equal(KIT_FENCE(&k, 5), ERR_NONE);
+    assert_int_equal(absent(&k), 16 + 4 + 2);
+    assert_int_equal(in_reserve(&k), 2);
+    kit_deinit(&k);
+}
+
+TEST(an_unreached_replica_leads_before_a_full_one_only_if_it_can_commit_alone)
+{
+    struct kit k;
+    kit_init(&k);
+    kit_level(&k, LEVEL_NOW);
+    kit_brokers(&k, 2);
+    assert_int_equal(kit_topic_on(&k, "one", "1", IDS(1, 2), 2), ERR_NONE);
+    assert_int_equal(kit_topic_on(&k, "two", "2", IDS(1, 2), 2), ERR_NONE);
+    struct demote_broker unreached = {kit_broker(1), {DEMOTION_UNREACHED, 1, .fails_over = 1}};
+    assert_int_equal(KIT_RUN(&k, demote_broker, &unreached), ERR_NONE);
+    struct demote_broker full = {kit_broker(2), {DEMOTION_STUCK, 1, .fails_over = 0}};
+    assert_int_equal(KIT_RUN(&k, demote_broker, &full), ERR_NONE);
+    hand_all_over(&k);
+    assert_int_equal(kit_partition(&k, "one", 0)->leader, 1);
+    assert_int_equal(kit_partition(&k, "two", 0)->leader, 2);
+    kit_deinit(&k);
+}
+
+TEST(a_malformed_demotion_is_refused)
+{
+    static const uint8_t bytes[DEMOTION_CAUSE_SIZE];
+    const struct image_demotion malformed[] = {{.kind = -1},
+                                               {.kind = DEMOTION_KINDS},
+                                               {.count = -1},
+                                               {.fails_over = 2},
+                                               {.cause = slice_of(bytes, sizeof(bytes))},
+                                               {.partitions = slice_of(bytes, 19)}};
+    assert_true(demotion_is_valid(&(struct image_demotion){0}));
+    FOR_EACH (d, malformed, ARRAY_COUNT(malformed))
+        assert_false(demotion_is_valid(d));
 }
 
 static int replicas_on(struct kit *k, const char *topic, int32_t id)

@@ -176,6 +176,51 @@ TEST(a_replica_that_is_no_member_leads_only_with_all_that_a_member_has)
     }
 }
 
+TEST(only_a_running_member_with_the_very_same_log_is_in_sync_at_once)
+{
+    struct kit k;
+    first_one_is_dropped(&k);
+    assert_int_equal(returns(&k, "2 whole 0-1000 0@0"), -1);
+    assert_int_equal(returns(&k, "1 whole 0-1000 0@0"), 2);
+    assert_ids(partition(&k)->isr, partition(&k)->isr_count, 2);
+    kit_deinit(&k);
+
+    first_one_is_dropped(&k);
+    assert_int_equal(returns(&k, "2 whole 0-1000 0@0"), -1);
+    assert_int_equal(returns(&k, "3 whole 500-1000 0@500"), 2);
+    assert_ids(partition(&k)->isr, partition(&k)->isr_count, 2);
+    assert_ids(partition(&k)->elr, partition(&k)->elr_count, 3); /* it has lost nothing */
+    kit_deinit(&k);
+}
+
+static void allow_unclean(struct kit *k)
+{
+    struct command_config_op op = {SLICE("unclean.leader.election.enable"), CONFIG_SET,
+                                   SLICE("true")};
+    struct alter_configs c = {.topic = SLICE("t"), .ops = &op, .ops_count = 1};
+    assert_int_equal(KIT_RUN(k, alter_configs, &c), ERR_NONE);
+}
+
+TEST(an_election_is_unclean_only_if_it_has_to_be_and_then_leaves_nobody_eligible)
+{
+    for (int both_run = 0; both_run < 2; both_run++) {
+        struct kit k;
+        begin(&k, "3");
+        all_die(&k);
+        allow_unclean(&k);
+        if (both_run)
+            starts(&k, 2);
+        assert_int_equal(returns(&k, "1 whole 0-1000 0@0"), both_run ? -1 : 1);
+        if (both_run) {
+            reports(&k, "2 whole 0-900 0@0");
+            assert_int_equal(KIT_UNFENCE(&k, 2), ERR_NONE);
+        }
+        assert_int_equal(partition(&k)->leader, 1);
+        assert_int_equal(partition(&k)->elr_count, both_run ? 2 : 0);
+        kit_deinit(&k);
+    }
+}
+
 TEST(a_longer_log_that_begins_earlier_is_never_cut)
 {
     struct kit k;

@@ -82,6 +82,16 @@ TEST(a_sick_successor_ends_an_election)
     kit_deinit(&k);
 }
 
+TEST(a_successor_that_is_no_longer_preferred_ends_an_election)
+{
+    struct kit k;
+    begin(&k, LEVEL_NOW);
+    elect(&k);
+    MOVE(&k, 1, 2, 3);
+    EXPECT(&k, 1, -1, 1, 2, 3);
+    kit_deinit(&k);
+}
+
 TEST(a_move_ends_however_its_handover_does)
 {
     for (int way = 0; way <= HANDOVER_OVERDUE; way++) {
