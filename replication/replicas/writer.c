@@ -311,7 +311,7 @@ static void demand(struct writer *w) HOLDS(w->lock)
  * journal. */
 static void resume(struct writer *w) HOLDS(w->lock)
 {
-    if (!w->dir->had_journal || w->started)
+    if (!w->dir->had_journal || w->journal != NULL)
         return;
     demand(w);
     w->awaited = w->demanded;
@@ -323,7 +323,8 @@ static bool takes_flush(struct writer *w, const struct log *log) HOLDS(w->lock)
 {
     if (w->stopping || w->journal != NULL)
         return !w->stopping && !journal_is_broken(w->journal);
-    resume(w); /* after a crash, the logs are flushed before the node has joined its cluster */
+    if (!w->started) /* after a crash, the logs are flushed before the node has joined */
+        resume(w);
     w->demand.waiting += log_has_new_files(log) ? FILE_SYNCS : 1;
     int32_t wanted = w->dir->owner->options.journal.after_flushes;
     bool crowded = w->demand.waiting >= wanted;

@@ -25,7 +25,7 @@ bool writer_close(struct writer *w) MUST_CHECK;
 void writer_free(struct writer *w);
 
 /* Begins the journal if the folder had one. Call it when the folder is known to be this
- * cluster's. */
+ * cluster's. After a crash, the first flush may have done it already. */
 void writer_resume(struct writer *w);
 /* Whether the folder has or had one. */
 bool writer_had_journal(struct writer *w);

@@ -370,6 +370,7 @@ JOURNAL_TEST(a_folder_that_had_a_journal_begins_with_one)
         (life == 1 ? lose_power : replicas_close)(rs);
         rs = start();
         replicas_note_cluster(rs, SLICE("some-cluster"));
+        AWAIT(access(in_first(JOURNAL_FILE), F_OK) == 0);
         acked(rs, leader(rs, 0));
         assert_true(writer_counts(rs, 0)->of[JOURNAL_ENTRIES] > 0);
     }
