@@ -27,8 +27,7 @@ struct load *balance_load(struct balance *b, int32_t node_id)
     return NULL;
 }
 
-/* True when the broker has a replica, and will still have it after the current move. */
-static bool will_have(const struct image_partition *p, int32_t node_id)
+bool balance_will_have(const struct image_partition *p, int32_t node_id)
 {
     return ids_contain(p->replicas, p->replicas_count, node_id) &&
            !ids_contain(p->removing, p->removing_count, node_id);
@@ -139,7 +138,7 @@ static void count_partition(struct balance *b, int32_t t, int32_t index)
     b->copying += p->adding_count > 0 && !stuck;
     b->out->left_out = b->out->left_out || (p->adding_count > 0 && stuck);
     FOR_EACH (l, b->loads.items, b->loads.count) {
-        bool has = will_have(p, l->node_id);
+        bool has = balance_will_have(p, l->node_id);
         l->replicas += has;
         l->leaders += preferred_of(p) == l->node_id;
         l->bytes += has ? balance_size_of(b, t, index) : 0;
@@ -223,7 +222,7 @@ static bool can_move(struct balance *b, const struct image_topic *topic, int32_t
                      const struct load *from, const struct load *to)
 {
     const struct image_partition *p = &topic->partitions[index];
-    return will_have(p, from->node_id) && !will_have(p, to->node_id) &&
+    return balance_will_have(p, from->node_id) && !balance_will_have(p, to->node_id) &&
            balance_rack_allows(b, p, from, to) && balance_at_rest(b, topic, index);
 }
 
@@ -266,8 +265,8 @@ static int64_t excess(const struct balance *b, const struct image_topic *topic,
             n += ids_contain(m->replicas, m->replicas_count, from->node_id);
             n -= ids_contain(m->replicas, m->replicas_count, to->node_id);
         } else {
-            n += will_have(p, from->node_id);
-            n -= will_have(p, to->node_id);
+            n += balance_will_have(p, from->node_id);
+            n -= balance_will_have(p, to->node_id);
         }
     }
     return n;
@@ -426,7 +425,7 @@ static bool lead_instead(struct balance *b, struct load *from, struct load *to)
     FOR_EACH (topic, b->img->topics, b->img->topics_count) {
         for (int32_t i = 0; i < (*topic)->partitions_count; i++) {
             const struct image_partition *p = &(*topic)->partitions[i];
-            if (p->replicas[0] != from->node_id || !will_have(p, to->node_id) ||
+            if (p->replicas[0] != from->node_id || !balance_will_have(p, to->node_id) ||
                 !balance_at_rest(b, *topic, i))
                 continue;
             struct balance_move m = {.topic = (*topic)->name,

@@ -34,6 +34,8 @@ void balance_init(struct balance *b, const struct image *img, const struct balan
                   const struct partition_set *stuck, struct balance_moves *out);
 void balance_deinit(struct balance *b);
 
+/* True when the broker has a replica, and will still have it after the current move. */
+bool balance_will_have(const struct image_partition *p, int32_t node_id);
 /* NULL when the broker is not registered. */
 struct load *balance_load(struct balance *b, int32_t node_id);
 /* False when moving a replica from `from` to `to` would put it on the rack of another replica. */

@@ -89,8 +89,7 @@ static bool target_has_rack(const struct balance *b, const struct image_partitio
                             const struct balance_move *m, struct slice rack)
 {
     FOR_EACH (l, b->loads.items, b->loads.count) {
-        bool stays = l->active && ids_contain(p->replicas, p->replicas_count, l->node_id) &&
-                     !ids_contain(p->removing, p->removing_count, l->node_id);
+        bool stays = l->active && balance_will_have(p, l->node_id);
         if ((stays || ids_contain(m->replicas, m->replicas_count, l->node_id)) &&
             slice_equal(l->rack, rack))
             return true;
