@@ -56,6 +56,22 @@ static enum error_code outcome_of(const struct image *img, const struct command_
     return p->successor >= 0 ? ERR_REQUEST_TIMED_OUT : ERR_PREFERRED_LEADER_NOT_AVAILABLE;
 }
 
+/* A client that asks for all partitions has not asked for one that was deleted meanwhile. */
+static void reply(struct request *req)
+{
+    thread_assert(&NET);
+    const struct elect_leaders_request *in = req->in;
+    struct elect_leaders_response *out = req->out;
+    FOR_EACH (t, out->replica_election_results, out->replica_election_results_count) {
+        int32_t kept = 0;
+        FOR_EACH (o, t->partition_result, t->partition_result_count)
+            if (in->topic_partitions_count >= 0 || o->error_code != ERR_UNKNOWN_TOPIC_OR_PARTITION)
+                t->partition_result[kept++] = *o;
+        t->partition_result_count = kept;
+    }
+    request_reply(req);
+}
+
 static void handed_over(struct request *req)
 {
     thread_assert(&NET);
@@ -74,7 +90,7 @@ static void handed_over(struct request *req)
                     : message_of(req, err, &named);
         }
     image_unref(img);
-    request_reply(req);
+    reply(req);
 }
 
 /* If the client asks for all partitions, the answer has every topic, but only the partitions that
@@ -178,7 +194,7 @@ HANDLER(elect_leaders)
     thread_assert(&NET);
     bool unclean = in->election_type == ELECTION_UNCLEAN;
     struct submissions *all =
-        submissions_new(req, in->timeout_ms, unclean ? request_reply : handed_over);
+        submissions_new(req, in->timeout_ms, unclean ? reply : handed_over);
     out->error_code = (int16_t)check(req, in);
     if (out->error_code != ERR_NONE) {
         refuse_all(req, out);
