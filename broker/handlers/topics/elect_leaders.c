@@ -193,8 +193,7 @@ HANDLER(elect_leaders)
 {
     thread_assert(&NET);
     bool unclean = in->election_type == ELECTION_UNCLEAN;
-    struct submissions *all =
-        submissions_new(req, in->timeout_ms, unclean ? reply : handed_over);
+    struct submissions *all = submissions_new(req, in->timeout_ms, unclean ? reply : handed_over);
     out->error_code = (int16_t)check(req, in);
     if (out->error_code != ERR_NONE) {
         refuse_all(req, out);

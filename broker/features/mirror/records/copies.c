@@ -32,6 +32,15 @@ struct copy *copy_new(struct copied_topic *topic, int32_t index)
     return c;
 }
 
+/* An answer that leaves a partition out says that it has no news, unless it was refused. But one to
+ * a request from before it joined says nothing about it. */
+int64_t copy_heard_ms(const struct copy *c)
+{
+    const struct source_session *l = c->session;
+    bool speaks_for_it = l != NULL && l->heard_number > c->joined_after && c->why == NULL;
+    return speaks_for_it && c->heard_ms != NOT_HEARD ? MAX(l->heard_ms, c->heard_ms) : c->heard_ms;
+}
+
 static void session_change(struct copy *c, struct source_session *to) ON(NET)
 {
     struct source_session *from = c->session;
@@ -39,9 +48,9 @@ static void session_change(struct copy *c, struct source_session *to) ON(NET)
     if (from != NULL && from != to)
         fetcher_leave(from->fetcher, &c->key);
     mutex_lock(&owner(c)->lock);
-    if (from != NULL && c->heard_ms != NOT_HEARD && c->why == NULL)
-        c->heard_ms = MAX(c->heard_ms, from->heard_ms);
+    c->heard_ms = copy_heard_ms(c);
     c->session = to;
+    c->joined_after = to != NULL ? MAX(to->number, to->heard_number) : 0;
     mutex_unlock(&owner(c)->lock);
     if (to == NULL)
         return;
@@ -104,12 +113,13 @@ void copy_heard(struct copy *c, int64_t end, int64_t told_ms)
 {
     struct mirrors *ms = owner(c);
     mutex_lock(&ms->lock);
-    c->source_end_offset = end;
-    c->heard_ms = told_ms;
-    if (c->behind_ms == 0) {
-        c->behind_ms = c->sample_ms = told_ms;
+    if (c->behind_ms == 0) { /* what is new may have been written right after the last answer */
+        c->behind_ms = MAX(copy_heard_ms(c), c->began_ms);
+        c->sample_ms = told_ms;
         c->sample_offset = end;
     }
+    c->source_end_offset = end;
+    c->heard_ms = told_ms;
     mutex_unlock(&ms->lock);
     if (!list_is_linked(&c->watch_link))
         list_push_back(&ms->watched, &c->watch_link);

@@ -311,10 +311,7 @@ static void copy_see(const struct copy *c, struct mirror_progress *out)
                       : c->session != NULL ? c->session->why
                                            : c->topic->mirror->why;
     int64_t now_ms = clock_monotonic_ms();
-    /* An answer that leaves a partition out says that it has no news, unless it was refused. */
-    int64_t heard_ms = c->session != NULL && c->heard_ms != NOT_HEARD && c->why == NULL
-                           ? MAX(c->session->heard_ms, c->heard_ms)
-                           : c->heard_ms;
+    int64_t heard_ms = copy_heard_ms(c);
     snprintf(out->why, sizeof(out->why), "%s", why);
     out->lag_ms = now_ms - c->began_ms;
     if (heard_ms == NOT_HEARD)

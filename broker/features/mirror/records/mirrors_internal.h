@@ -34,6 +34,7 @@ struct copy {
     int64_t sample_offset, sample_ms;
     /* under the lock */
     struct source_session *session; /* NULL: it is not fetched now */
+    int64_t joined_after;           /* the last request that the session had sent without it */
     int64_t source_end_offset;
     int64_t heard_ms;  /* when it left its session */
     int64_t behind_ms; /* all that the source had at this time is committed; 0: it keeps up */
@@ -64,7 +65,7 @@ struct source_session {
     int64_t life; /* 1, and one more with each failure */
     bool unsure;  /* it has failed: Metadata must confirm its partitions first */
     /* under the lock */
-    int64_t heard_ms;
+    int64_t heard_ms, heard_number; /* of the last request that was answered */
     char why[SOURCE_WHY_MAX];
 };
 
@@ -112,6 +113,8 @@ void copy_rest(struct copy *c, int64_t pause_ms) ON(NET);
 void copy_say(struct copy *c, const char *fmt, ...) ON(NET) PRINTF(2, 3);
 /* Notes what the source said of its offsets. */
 void copy_heard(struct copy *c, int64_t end, int64_t told_ms) ON(NET);
+/* When the source last spoke for this partition, or NOT_HEARD. The lock is held. */
+int64_t copy_heard_ms(const struct copy *c);
 /* Does what the partition needs, except NEED_START. */
 void copy_serve(struct copy *c, const struct mirror_need *need) ON(NET);
 /* The source's log starts there, and it has refused a fetch from c->at. */

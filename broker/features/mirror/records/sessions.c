@@ -41,8 +41,15 @@ static void session_say(struct source_session *l, const char *why)
 {
     mutex_lock(&l->mirror->all->lock);
     snprintf(l->why, sizeof(l->why), "%s", why);
-    if (*why == '\0')
-        l->heard_ms = told_ms(l);
+    mutex_unlock(&l->mirror->all->lock);
+}
+
+static void session_heard(struct source_session *l, int64_t number)
+{
+    mutex_lock(&l->mirror->all->lock);
+    l->why[0] = '\0';
+    l->heard_ms = told_ms(l);
+    l->heard_number = number;
     mutex_unlock(&l->mirror->all->lock);
 }
 
@@ -220,7 +227,7 @@ static void answered(void *arg, const struct source_answer *a)
     for (int32_t i = 0; takes && i < r->responses_count; i++)
         bytes += topic_take(l, number, a->version, &r->responses[i], &unknown);
     if (err == ERR_NONE) /* only now, so that it does not count for a partition that was refused */
-        session_say(l, "");
+        session_heard(l, number);
     if (r != NULL && r->throttle_time_ms > 0)
         l->resume_ms = now_ms + MIN(r->throttle_time_ms, THROTTLE_MS_MAX);
     if (m->bytes_per_second > 0)
