@@ -1,10 +1,12 @@
-"""What a copy says that it lacks is true also while a partition changes its leader at the source.
+"""The lag that a copy tells is true also while it gets nothing of a partition.
 
 This uses the two sites and the clients of a seed, with a plan of its own.
 """
 import dataclasses
 import itertools
 import time
+
+import pytest
 
 from nodes import Programs
 from sites import commands
@@ -13,7 +15,7 @@ from sites.play import Play
 from watch import until
 
 TOPIC = "idempotent"
-SILENT_S = 4
+SILENT_S = 5
 TRIP_S = 0.1
 UNTOLD_S = 2  # a shorter silence of the source counts as no lag
 PLAN = dataclasses.replace(
@@ -22,29 +24,42 @@ PLAN = dataclasses.replace(
     is_consistent=False, distance_ms=20, acts=())
 
 
-def lags_s(play):
-    """Checks that no record is missing which is older than the lag that the copy tells."""
+@pytest.fixture
+def play(request):
+    binary = request.config.option.binary
+    begun = Play(PLAN, Programs(binary, binary, {}, lambda node, pid: None))
+    begun.set_up()
+    yield begun
+    begun.shift.halt()
+
+
+def oldest_missing_s(play):
+    """Also checks that no missing record is older than the lag that the copy tells."""
     asked_at = time.monotonic()
     mirror, = commands.status(play.pair.copy)
     told = next(topic for topic in mirror["topics"] if topic["topic"] == TOPIC)["each"]
+    oldest_s = 0
     for write in play.shift.writers.shared.writes:
         if write.topic == TOPIC and write.offset >= told[write.partition]["end"]:
             lag_s = told[write.partition]["lag_ms"] / 1000
             assert asked_at - write.acked_at <= max(lag_s + TRIP_S, UNTOLD_S), told
-    return [partition["lag_ms"] / 1000 for partition in told]
+            oldest_s = max(oldest_s, asked_at - write.acked_at)
+    return oldest_s
 
 
-def test_a_partition_lags_until_it_has_what_its_new_leader_took_meanwhile(request):
+def test_a_partition_lags_until_it_has_what_its_new_leader_took_meanwhile(play):
     """The copy's connection to that leader gets answers about other partitions all the time."""
-    binary = request.config.option.binary
-    play = Play(PLAN, Programs(binary, binary, {}, lambda node, pid: None))
-    play.set_up()
     east = play.pair.active
     for _ in range(3):
         east.await_whole()
         leader = east.watch.latest.partitions[TOPIC, 0].leader
         with east.harms.doing("power", east.cluster.nodes[leader]):
             time.sleep(SILENT_S)
-            assert lags_s(play)[0] >= UNTOLD_S
-        assert until(lambda: lags_s(play)[0] == 0, 60, 0.01)
-    play.shift.halt()
+            assert oldest_missing_s(play) > UNTOLD_S, "the harm had no effect"
+        assert until(lambda: oldest_missing_s(play) < TRIP_S, 60, 0.01)
+
+
+def test_the_empty_answer_of_a_source_that_throttles_hides_no_lag(play):
+    commands.do(play.pair, play.pair.active, "quota", "set", "consumer_byte_rate=200",
+                "--client-id", "millrace-mirror")
+    assert until(lambda: oldest_missing_s(play) > 2 * SILENT_S, 60, 0.1)

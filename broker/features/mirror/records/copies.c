@@ -24,6 +24,7 @@ struct copy *copy_new(struct copied_topic *topic, int32_t index)
     *c = (struct copy){.key = {topic->id, index, 0},
                        .topic = topic,
                        .leader = -1,
+                       .asked_after = LEFT_OUT,
                        .heard_ms = NOT_HEARD,
                        .began_ms = clock_monotonic_ms()};
     mutex_lock(&owner(c)->lock);
@@ -32,25 +33,35 @@ struct copy *copy_new(struct copied_topic *topic, int32_t index)
     return c;
 }
 
-/* An answer that leaves a partition out says that it has no news, unless it was refused. But one to
- * a request from before it joined says nothing about it. */
+/* An answer that leaves a partition out says that it has no news, if it was asked for and not
+ * refused. */
 int64_t copy_heard_ms(const struct copy *c)
 {
     const struct source_session *l = c->session;
-    bool speaks_for_it = l != NULL && l->heard_number > c->joined_after && c->why == NULL;
+    bool speaks_for_it = l != NULL && l->heard_number > c->asked_after && c->why == NULL;
     return speaks_for_it && c->heard_ms != NOT_HEARD ? MAX(l->heard_ms, c->heard_ms) : c->heard_ms;
+}
+
+void copy_ask(struct copy *c, bool asks)
+{
+    if (asks == (c->asked_after != LEFT_OUT))
+        return;
+    mutex_lock(&owner(c)->lock);
+    c->heard_ms = copy_heard_ms(c);
+    c->asked_after = asks ? c->session->heard_number : LEFT_OUT;
+    mutex_unlock(&owner(c)->lock);
 }
 
 static void session_change(struct copy *c, struct source_session *to) ON(NET)
 {
     struct source_session *from = c->session;
     c->known_in = from == to ? c->known_in : 0;
-    if (from != NULL && from != to)
+    if (from != NULL && from != to) {
         fetcher_leave(from->fetcher, &c->key);
+        copy_ask(c, false);
+    }
     mutex_lock(&owner(c)->lock);
-    c->heard_ms = copy_heard_ms(c);
     c->session = to;
-    c->joined_after = to != NULL ? MAX(to->number, to->heard_number) : 0;
     mutex_unlock(&owner(c)->lock);
     if (to == NULL)
         return;
@@ -104,6 +115,7 @@ void copy_say(struct copy *c, const char *fmt, ...)
         vsnprintf(why, sizeof(why), fmt, args);
     va_end(args);
     mutex_lock(&owner(c)->lock);
+    c->heard_ms = copy_heard_ms(c);
     free(c->why);
     c->why = fmt != NULL ? mem_strdup(why) : NULL;
     mutex_unlock(&owner(c)->lock);

@@ -18,6 +18,7 @@
 #define RETRY_MS   1000 /* after an error that will not pass at once */
 #define REQUEST_MS 30000
 #define NOT_HEARD  (-1)
+#define LEFT_OUT   INT64_MAX
 
 /* A partition that this node leads and copies. */
 struct copy {
@@ -34,7 +35,7 @@ struct copy {
     int64_t sample_offset, sample_ms;
     /* under the lock */
     struct source_session *session; /* NULL: it is not fetched now */
-    int64_t joined_after;           /* the last request that the session had sent without it */
+    int64_t asked_after; /* the session's later requests ask for it; LEFT_OUT: none does */
     int64_t source_end_offset;
     int64_t heard_ms;  /* when it left its session */
     int64_t behind_ms; /* all that the source had at this time is committed; 0: it keeps up */
@@ -113,6 +114,8 @@ void copy_rest(struct copy *c, int64_t pause_ms) ON(NET);
 void copy_say(struct copy *c, const char *fmt, ...) ON(NET) PRINTF(2, 3);
 /* Notes what the source said of its offsets. */
 void copy_heard(struct copy *c, int64_t end, int64_t told_ms) ON(NET);
+/* Notes whether its session's next request asks for it. */
+void copy_ask(struct copy *c, bool asks) ON(NET);
 /* When the source last spoke for this partition, or NOT_HEARD. The lock is held. */
 int64_t copy_heard_ms(const struct copy *c);
 /* Does what the partition needs, except NEED_START. */

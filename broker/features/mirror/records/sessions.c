@@ -226,7 +226,9 @@ static void answered(void *arg, const struct source_answer *a)
         failed(l, a);
     for (int32_t i = 0; takes && i < r->responses_count; i++)
         bytes += topic_take(l, number, a->version, &r->responses[i], &unknown);
-    if (err == ERR_NONE) /* only now, so that it does not count for a partition that was refused */
+    /* Only now, so that it does not count for a partition that was refused. A source that throttles
+     * keeps its news back. */
+    if (err == ERR_NONE && (r->throttle_time_ms <= 0 || r->responses_count > 0))
         session_heard(l, number);
     if (r != NULL && r->throttle_time_ms > 0)
         l->resume_ms = now_ms + MIN(r->throttle_time_ms, THROTTLE_MS_MAX);
@@ -260,7 +262,9 @@ static bool position_of(void *arg, const struct fetcher_key *key, struct fetcher
     thread_assert(&NET);
     const struct mirrors *ms = arg;
     struct copy *c = copy_find(ms, key);
-    if (copy_step(ms, key, false, position_step, c) != ERR_NONE)
+    bool asks = copy_step(ms, key, false, position_step, c) == ERR_NONE;
+    copy_ask(c, asks);
+    if (!asks)
         return false;
     *out = (struct fetcher_position){.fetch_offset = c->at.offset - c->probes,
                                      .log_start_offset = -1,
