@@ -249,8 +249,7 @@ static void clocks_check(struct doctor *d)
     free(clocks);
 }
 
-static void disk_check(struct doctor *d, int32_t node_id,
-                       const struct describe_log_dirs_result *dir)
+void doctor_disk_tell(struct doctor *d, int32_t node_id, const struct describe_log_dirs_result *dir)
 {
     char room[24];
     if (dir->error_code == ERR_REPLICA_NOT_AVAILABLE) {
@@ -297,7 +296,7 @@ static void disks_check(struct doctor *d)
             return;
         }
         for (int32_t k = 0; k < out.results_count; k++)
-            disk_check(d, node->id, &out.results[k]);
+            doctor_disk_tell(d, node->id, &out.results[k]);
         if (out.stray_bytes > 0)
             strays_tell(d, node->id, out.stray_bytes);
         if (out.refused_renewal.size > 0)

@@ -68,3 +68,6 @@ void doctor_names_add(struct doctor_names *n, struct slice name);
 /* Prints "WHAT: a, b, c and 2 more" if there are any, and frees them. */
 void doctor_names_tell(struct doctor *d, enum doctor_finding finding, const char *check,
                        struct doctor_names *n, const char *what);
+/* Tells what is wrong with a log folder, or how much room it has. */
+void doctor_disk_tell(struct doctor *d, int32_t node_id,
+                      const struct describe_log_dirs_result *dir);

@@ -189,7 +189,21 @@ static void state_tell(struct doctor *d, const char *kind, int32_t node, struct 
                         .kind = slice_from_text(kind), .node = node, .peer = -1, .text = text});
 }
 
-static void fenced_tell(struct doctor *d, const struct visit *one)
+/* A broker is fenced while it loads its logs. Metadata soon stops to list it, and then no other
+ * check asks it. */
+static void loading_tell(struct doctor *d, struct visit *one)
+{
+    struct describe_log_dirs_request in = {0};
+    struct describe_log_dirs_response out;
+    if (one->channel == NULL || one->status.node_id != one->broker ||
+        doctor_try(d->cluster, &one->channel, API_DESCRIBE_LOG_DIRS, &in, &out, d->patience_ms) < 0)
+        return;
+    FOR_EACH (dir, out.results, out.results_count)
+        if (dir->error_code == ERR_REPLICA_NOT_AVAILABLE)
+            doctor_disk_tell(d, one->broker, dir);
+}
+
+static void fenced_tell(struct doctor *d, struct visit *one)
 {
     struct arena *arena = &d->cluster->arena;
     state_tell(
@@ -199,6 +213,7 @@ static void fenced_tell(struct doctor *d, const struct visit *one)
                            one->broker, one->host, one->port, SLICE_ARG(buffer_slice(&one->why)))
             : arena_printf(arena, "broker %d is fenced, although %s:%d answers", one->broker,
                            one->host, one->port));
+    loading_tell(d, one);
 }
 
 /* Returns the last visit in which this node spoke for itself, or else `best`. */

@@ -117,6 +117,8 @@ def test_doctor_does_not_blame_the_disk_of_a_node_that_loads_its_logs(make_clust
     cluster = make_cluster(nodes)
     cluster.create_topic("loading", replicas=1)
     cluster.kill(1)
+    if nodes > 1:
+        until(lambda: 1 not in cluster.metadata(nodes, []).brokers, what="Metadata without it")
     with held_up(cluster, 1):
         start_loading(cluster, 1)
         done = run_program("doctor", "-b", cluster.address(nodes))
