@@ -195,6 +195,11 @@ bool election_is_able(const struct election *e, int32_t node_id)
            !election_has(&e->offline, node_id) && !election_has(&e->unsure, node_id);
 }
 
+static bool is_able_in_isr(const struct election *e, int32_t node_id)
+{
+    return election_is_able(e, node_id) && election_has(&e->isr, node_id);
+}
+
 enum demotion_kind election_demotion(const struct election *e, int32_t node_id)
 {
     return demotion_of(e->img, e->topic_id, e->index, node_id);
@@ -309,8 +314,7 @@ static int32_t or_eligible(const struct election *e, int32_t node_id)
 /* Returns the able member of the ISR that shall lead now, a better eligible replica, or -1. */
 static int32_t leader_choose(struct election *e)
 {
-    int32_t leader =
-        election_is_able(e, e->leader) && election_has(&e->isr, e->leader) ? e->leader : -1;
+    int32_t leader = is_able_in_isr(e, e->leader) ? e->leader : -1;
     int32_t best = better_than(e, leader, e->isr.items, e->isr.count);
     if (!demotion_hands_over(e->img, e->topic_id, e->index, leader, best))
         return or_eligible(e, best);
@@ -378,7 +382,7 @@ static int32_t last_leader(const struct election *e)
 static int32_t successor_of(const struct election *e)
 {
     int32_t id = e->successor;
-    if (!election_is_able(e, id) || !election_has(&e->isr, id))
+    if (!is_able_in_isr(e, id))
         return -1;
     if (demotion_hands_over(e->img, e->topic_id, e->index, e->leader, id))
         return id;
