@@ -36,7 +36,7 @@ struct watched {
     int64_t slow_ms;             /* it rises while the broker is slow, and falls otherwise */
     bool on_trial;               /* it is slow, but not for long enough */
     int64_t sick_ms;             /* the last time at which its demotion was justified */
-    uint64_t folders;            /* those that the last verdict means; 0: all or none */
+    uint64_t folders;            /* of the last verdict */
     int64_t demote_ms, fence_ms; /* such a command is not proposed before */
 };
 
@@ -205,7 +205,7 @@ static bool verdict_follow(struct watched *w, const struct image_broker *b,
                            const struct health_verdict *v, int64_t now_ms,
                            struct controller_effects *fx)
 {
-    w->folders = v->folders == HEALTH_ALL_FOLDERS ? 0 : v->folders;
+    w->folders = v->folders;
     if (w->folders != 0 && w->folders != w->listed)
         return false; /* its next report lists the partitions in these folders */
     struct demote_broker c = {{b->node_id, b->epoch}, demotion_due(w, b->demotion, v, now_ms)};

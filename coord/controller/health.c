@@ -49,9 +49,16 @@ static int64_t cost_us(const struct health_folder *f)
     return MAX(f->sync_us, still_ms(f) * 1000);
 }
 
+/* Nothing waits for a failed folder. */
+static struct health_stood stood_of(const struct health_folder *f)
+{
+    return f->failed ? (struct health_stood){0} : (struct health_stood){still_ms(f), f->stalled_ms};
+}
+
 bool health_folder_hangs(const struct health_folder *f, int64_t stall_ms)
 {
-    return !f->failed && (still_ms(f) >= stall_ms || f->stalled_ms >= ONE_FILE_STALLS * stall_ms);
+    struct health_stood stood = stood_of(f);
+    return stood.syncs_ms >= stall_ms || stood.call_ms >= ONE_FILE_STALLS * stall_ms;
 }
 
 static void stood_extend(struct health_stood *s, struct health_stood other)
@@ -65,9 +72,7 @@ void health_standstill_note(struct health_standstill *s, const struct health_fol
     int64_t span = now_ms / (stall_ms / HEALTH_SPANS);
     for (s->span = MAX(s->span, span - HEALTH_SPANS); s->span < span;)
         s->spans[++s->span % HEALTH_SPANS] = (struct health_stood){0};
-    if (!f->failed)
-        stood_extend(&s->spans[s->span % HEALTH_SPANS],
-                     (struct health_stood){still_ms(f), f->stalled_ms});
+    stood_extend(&s->spans[s->span % HEALTH_SPANS], stood_of(f));
     s->longest = (struct health_stood){0};
     FOR_EACH (each, s->spans, HEALTH_SPANS)
         stood_extend(&s->longest, *each);
@@ -131,15 +136,17 @@ static bool is_slow(const struct health_view *v, const struct health_broker *b,
     return v->judges_slowness && us >= SLOW_US && most_are_quicker(v, b, us / SLOW_FACTOR, proved);
 }
 
-static void folders_judge(const struct health_view *v, const struct health_broker *b,
-                          struct health_verdict *out)
+/* Returns the folders that have not failed. */
+static uint64_t folders_judge(const struct health_view *v, const struct health_broker *b,
+                              struct health_verdict *out)
 {
-    bool any_good = false;
+    uint64_t in_use = 0;
     FOR_EACH (f, b->folders, b->folders_count) {
         uint64_t bit = health_folder_bit((int)(f - b->folders));
         struct slice path = slice_of(f->path.data, MIN(f->path.size, (size_t)PATH_SHOWN_MAX));
         if (f->failed) /* its replicas are offline */
             continue;
+        in_use |= bit;
         if (f->full) {
             find(out, DEMOTION_STUCK, bit, "the disk of the log folder " SLICE_FMT " is full",
                  SLICE_ARG(path));
@@ -155,15 +162,12 @@ static void folders_judge(const struct health_view *v, const struct health_broke
                  "a sync takes %lld ms",
                  SLICE_ARG(path), (long long)(cost_us(f) / 1000));
         } else {
-            any_good = true;
             out->suspect |= f->stalled_ms >= SUSPECT_MS || is_slow(v, b, f, false);
         }
     }
-    if (any_good || b->folders_count == 0)
-        return;
-    if (out->kind == DEMOTION_NONE)
+    if (in_use == 0 && b->folders_count > 0)
         find(out, DEMOTION_STUCK, HEALTH_ALL_FOLDERS, "all its log folders have failed");
-    out->folders = HEALTH_ALL_FOLDERS;
+    return in_use;
 }
 
 /* With a folder that hangs, the cause is known, and producers have waited long enough. */
@@ -228,30 +232,33 @@ static bool target_is_blamed(const struct health_view *v, const struct health_br
     return !both_ways || to->node_id > from->node_id;
 }
 
-/* Whether its links to most peers lose packets, while most links between the peers lose none. */
-static bool is_lossy(const struct health_view *v, const struct health_broker *b)
+/* Returns whether its links to most peers lose packets, while most links between them lose none. */
+static bool losses_judge(const struct health_view *v, const struct health_broker *b,
+                         struct health_verdict *out)
 {
     int lossy = 0, elsewhere = 0, peers = v->count - 1;
     FOR_EACH (peer, v->brokers, v->count) {
-        lossy += link_of(b, peer).losses + link_of(peer, b).losses >= HEALTH_LOSSES;
+        int outward = link_of(b, peer).losses;
+        out->suspect |= outward > 0;
+        lossy += outward + link_of(peer, b).losses >= HEALTH_LOSSES;
         bool other = false;
         FOR_EACH (link, peer->links, peer->links_count)
             other |= peer != b && link->peer != b->node_id && keeps_losing(link);
         elsewhere += other;
     }
-    return lossy >= 2 && 2 * lossy > peers && 2 * elsewhere < peers;
+    if (lossy < 2 || 2 * lossy <= peers || 2 * elsewhere >= peers)
+        return false;
+    find(out, DEMOTION_SLOW, HEALTH_ALL_FOLDERS, "its links to other brokers lose packets");
+    return true;
 }
 
 static void links_judge(const struct health_view *v, const struct health_broker *b,
                         struct health_verdict *out)
 {
-    bool lossy = v->judges_slowness && is_lossy(v, b), unreached = false;
-    if (lossy)
-        find(out, DEMOTION_SLOW, HEALTH_ALL_FOLDERS, "its links to other brokers lose packets");
+    bool lossy = v->judges_slowness && losses_judge(v, b, out), unreached = false;
     FOR_EACH (peer, v->brokers, v->count) {
         struct health_link outward = link_of(b, peer), inward = link_of(peer, b);
-        out->suspect |=
-            outward.silent_ms >= SUSPECT_MS || (v->judges_slowness && outward.losses > 0);
+        out->suspect |= outward.silent_ms >= SUSPECT_MS;
         unreached |= inward.silent_ms >= SUSPECT_MS;
         if (outward.silent_ms >= v->stall_ms && !target_is_blamed(v, b, peer))
             find(out, DEMOTION_STUCK, HEALTH_ALL_FOLDERS, "it cannot reach broker %d",
@@ -269,8 +276,10 @@ struct health_verdict health_judge(const struct health_view *v, const struct hea
     if (v->count < 2) /* nobody could take over */
         return (struct health_verdict){0};
     struct health_verdict out = {.suspect = b->demoted != DEMOTION_NONE};
-    folders_judge(v, b, &out);
+    uint64_t in_use = folders_judge(v, b, &out);
     metadata_judge(v, b, &out);
     links_judge(v, b, &out);
+    if ((in_use & ~out.folders) == 0) /* no folder is spared */
+        out.folders = 0;
     return out;
 }

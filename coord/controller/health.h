@@ -74,7 +74,7 @@ struct health_view {
 
 struct health_verdict {
     enum demotion_kind kind;
-    uint64_t folders; /* health_folder_bit() of those that are meant, or HEALTH_ALL_FOLDERS */
+    uint64_t folders; /* health_folder_bit() of those that are meant; 0: the whole broker */
     bool stale;       /* it cannot learn that it has lost its roles, so it must be fenced */
     bool fails_over;  /* followers may get nothing from it, so it cannot hand over */
     bool suspect;     /* all brokers shall measure often */
