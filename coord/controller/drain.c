@@ -71,6 +71,7 @@ enum error_code drain_check(const struct image *img, int32_t node_id, char reaso
 
 struct drain {
     struct balance b;
+    int copying;          /* partitions whose new replicas are being filled */
     VEC(int32_t) leaving; /* node ids, registered or not */
     bool unasked;         /* they are lost, so no operator has checked that the others have room */
 };
@@ -139,6 +140,16 @@ static struct load *drain_target(struct drain *d, int32_t t, int32_t id,
     return best != NULL ? best : keeper_find(b, p, m);
 }
 
+/* A move whose new replicas are in sync may still wait for an old one, but it copies nothing. */
+static bool is_copying(const struct balance *b, const struct image_topic *topic, int32_t index)
+{
+    const struct image_partition *p = &topic->partitions[index];
+    FOR_EACH (id, p->adding, p->adding_count)
+        if (!ids_contain(p->isr, p->isr_count, *id))
+            return balance_stuck(b, topic, index) == NULL;
+    return false;
+}
+
 /* Moves all replicas off drained brokers in one move. It replaces a current move, because that one
  * ends only when all of its target is in sync. One of these brokers may be drained now and dead, or
  * a new replica may receive no data. The brokers' own topics shrink with the cluster, as they have
@@ -182,7 +193,7 @@ static void drain_partition(struct drain *d, int32_t t, int32_t index)
         stays = stays || image_broker_active(b->img, *id);
     if (m.from < 0 || (m.shrinks && !stays))
         return;
-    b->copying += p->adding_count == 0 || stuck != NULL;
+    d->copying += !is_copying(b, topic, index);
     vec_push(&b->out->list, m);
 }
 
@@ -216,7 +227,7 @@ bool drain_goes_on(const struct image *img)
 }
 
 /* `endangered` chooses the partitions that are down to one of several copies, or all others. */
-static void drain_all(struct drain *d, int moves_max, bool endangered)
+static void drain_some(struct drain *d, int moves_max, bool endangered)
 {
     const struct image *img = d->b.img;
     for (int32_t t = 0; t < img->topics_count; t++) {
@@ -224,10 +235,19 @@ static void drain_all(struct drain *d, int moves_max, bool endangered)
             const struct image_partition *p = &img->topics[t]->partitions[i];
             bool last_copy = p->leader >= 0 && p->isr_count == 1 && p->replicas_count > 1;
             if (last_copy == endangered && concerns(d, p) &&
-                (d->b.copying < moves_max || p->adding_count > 0))
+                (d->copying < moves_max || is_copying(&d->b, img->topics[t], i)))
                 drain_partition(d, t, i);
         }
     }
+}
+
+static void drain_all(struct drain *d, int moves_max)
+{
+    FOR_EACH (topic, d->b.img->topics, d->b.img->topics_count)
+        for (int32_t i = 0; i < (*topic)->partitions_count; i++)
+            d->copying += is_copying(&d->b, *topic, i);
+    drain_some(d, moves_max, true);
+    drain_some(d, moves_max, false);
 }
 
 void drain_next(const struct image *img, const struct partition_set *stuck, int moves_max,
@@ -236,8 +256,7 @@ void drain_next(const struct image *img, const struct partition_set *stuck, int 
     struct drain d = {0};
     leaving_find(img, &d);
     balance_init(&d.b, img, NULL, stuck, out);
-    drain_all(&d, moves_max, true);
-    drain_all(&d, moves_max, false);
+    drain_all(&d, moves_max);
     balance_deinit(&d.b);
     vec_deinit(&d.leaving);
 }
@@ -251,8 +270,7 @@ void drain_lost(const struct image *img, const struct absences *absences,
         vec_push(&d.leaving, *id);
     balance_init(&d.b, img, sizes, stuck, out);
     out->left_out = false; /* a partition that is stuck without its lost replica moves here */
-    drain_all(&d, moves_max, true);
-    drain_all(&d, moves_max, false);
+    drain_all(&d, moves_max);
     balance_deinit(&d.b);
     vec_deinit(&d.leaving);
 }

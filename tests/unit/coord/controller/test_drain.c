@@ -226,6 +226,58 @@ TEST(a_slow_broker_takes_the_replicas_that_no_other_can)
     end(&k, c);
 }
 
+static int copies_under_way(struct kit *k)
+{
+    int count = 0;
+    for (int32_t i = 0; i < 20; i++) {
+        const struct image_partition *p = kit_partition(k, "a", i);
+        bool copies = false;
+        FOR_EACH (id, p->adding, p->adding_count)
+            copies |= !ids_contain(p->isr, p->isr_count, *id);
+        count += copies;
+    }
+    return count;
+}
+
+/* Each copy ends at once, but broker 3 catches up nowhere. */
+static int64_t drain_beside_broker_3(struct kit *k, struct controller *c, int64_t now_ms)
+{
+    for (int i = 0; i < 20; i++) {
+        look(k, c, now_ms += 1000);
+        assert_in_range(copies_under_way(k), 0, MOVES_MAX);
+        finish_moves_but(k, 3);
+    }
+    return now_ms;
+}
+
+TEST(moves_that_only_wait_for_an_old_replica_keep_no_other_from_beginning)
+{
+    for (int is_down = 0; is_down <= 1; is_down++) {
+        struct kit k;
+        struct controller *c = begin(&k, 5);
+        int64_t now_ms = drain_looks(&k, c, 1000050);
+        if (is_down)
+            assert_int_equal(KIT_FENCE(&k, 3), ERR_NONE);
+        else
+            demotion_set(&k, 3, DEMOTION_STUCK);
+        set_broker(&k, 2, BROKER_DRAIN, SLICE("true"));
+        now_ms = drain_beside_broker_3(&k, c, now_ms);
+        assert_true(drain_left(kit_image(&k), 2) > MOVES_MAX);
+        for (int32_t i = 0; i < 20; i++) {
+            const struct image_partition *p = kit_partition(&k, "a", i);
+            if (!ids_contain(p->replicas, p->replicas_count, 2))
+                continue;
+            assert_true(ids_contain(p->replicas, p->replicas_count, 3));
+            assert_int_equal(p->isr_count, 3);
+        }
+        /* All of them now need another copy, and again only a few begin at once. */
+        set_broker(&k, 3, BROKER_DRAIN, SLICE("true"));
+        drain_beside_broker_3(&k, c, now_ms);
+        assert_int_equal(drain_left(kit_image(&k), 2) + drain_left(kit_image(&k), 3), 0);
+        end(&k, c);
+    }
+}
+
 /* Gives a partition three brokers in a row. The move may be refused. */
 static void move_by_chance(struct kit *k, struct rng *r, int brokers)
 {
