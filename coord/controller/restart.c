@@ -160,6 +160,10 @@ static bool quorum_check(struct restart *r, const struct quorum_member *members,
         return true;
     buffer_printf(r->out, "wait      quorum: %d other voter%s up, %d needed\n", others,
                   others == 1 ? " is" : "s are", needed);
+    FOR_EACH (m, members, count)
+        if (m->voter && remains(r, m->node_id) && broker_is_stuck(r->img, m->node_id))
+            buffer_printf(r->out, "          node %d runs, but is demoted and does not count\n",
+                          m->node_id);
     return false;
 }
 

@@ -138,6 +138,7 @@ TEST(a_stuck_broker_is_not_counted_on)
     struct demote_broker c = {kit_broker(3), {DEMOTION_STUCK, 1, SLICE("full"), SLICE_NULL, 0}};
     assert_int_equal(KIT_RUN(&k, demote_broker, &c), ERR_NONE);
     assert_false(may_stop(&k, 3, 2, "quorum: 1 other voter is up, 2 needed"));
+    assert_false(may_stop(&k, 3, 2, "node 3 runs, but is demoted and does not count"));
     assert_false(may_stop(&k, 3, 1, "t-0: 0 other replicas are in sync"));
     assert_true(may_stop(&k, 3, 3, "may stop"));
     kit_deinit(&k);
