@@ -12,7 +12,7 @@
 #define SLOW_LASTS_MS 3000
 #define REPEAT_MS     1000        /* a command may get lost */
 #define MEASURED_MAX  (1LL << 40) /* bounds reported times, so that no product overflows */
-#define RECOVERED     SLICE("it has recovered, but waits to lead again, as it failed before")
+#define RECOVERED     SLICE("it has failed before, and must stay well for longer to lead again")
 
 /* An index that should follow another one. */
 struct progress {

@@ -562,7 +562,7 @@ KIT_TEST(a_slow_broker_that_has_recovered_says_so_while_it_waits)
     }
     assert_true(
         slice_equals_text(broker(w, 1)->demotion.cause,
-                          "it has recovered, but waits to lead again, as it failed before"));
+                          "it has failed before, and must stay well for longer to lead again"));
 }
 
 KIT_TEST(one_end_of_a_cut_link_gives_way)
