@@ -140,13 +140,15 @@ static struct load *drain_target(struct drain *d, int32_t t, int32_t id,
     return best != NULL ? best : keeper_find(b, p, m);
 }
 
-/* A move whose new replicas are in sync may still wait for an old one, but it copies nothing. */
-static bool is_copying(const struct balance *b, const struct image_topic *topic, int32_t index)
+/* A move that only waits, for an old replica or for the broker of a new one, copies nothing. */
+static bool is_copying(struct balance *b, const struct image_topic *topic, int32_t index)
 {
     const struct image_partition *p = &topic->partitions[index];
-    FOR_EACH (id, p->adding, p->adding_count)
-        if (!ids_contain(p->isr, p->isr_count, *id))
+    FOR_EACH (id, p->adding, p->adding_count) {
+        const struct load *l = balance_load(b, *id);
+        if (l != NULL && l->can_take && !ids_contain(p->isr, p->isr_count, *id))
             return balance_stuck(b, topic, index) == NULL;
+    }
     return false;
 }
 

@@ -38,6 +38,14 @@ static void measure(struct laggard *l, const struct image_topic *topic,
         l->missing = whole * (p->replicas_count - p->isr_count) - l->copied;
 }
 
+static bool awaits_records(const struct image_partition *p)
+{
+    FOR_EACH (id, p->adding, p->adding_count)
+        if (!ids_contain(p->isr, p->isr_count, *id))
+            return true;
+    return false;
+}
+
 /* Only copied bytes count as progress. When a leader deletes old records, fewer bytes are missing,
  * but nothing was copied. */
 static void compare(struct laggard *now, const struct laggard *before)
@@ -84,6 +92,8 @@ void laggards_look(struct laggards *l, const struct image *img, const struct bal
                     : NULL;
             if (before != NULL)
                 compare(&now, before);
+            if (!awaits_records(p)) /* the wait for an old replica is no fault of a new one */
+                now.arrived_ms = now_ms;
             vec_push(&next.list, now);
             if (now_ms - now.since_ms >= patience_ms)
                 partition_set_push(&next.stuck, now.topic_id, i,

@@ -226,6 +226,7 @@ TEST(a_slow_broker_takes_the_replicas_that_no_other_can)
     end(&k, c);
 }
 
+/* Moves that begin to copy, or still do. */
 static int copies_under_way(struct kit *k)
 {
     int count = 0;
@@ -233,7 +234,8 @@ static int copies_under_way(struct kit *k)
         const struct image_partition *p = kit_partition(k, "a", i);
         bool copies = false;
         FOR_EACH (id, p->adding, p->adding_count)
-            copies |= !ids_contain(p->isr, p->isr_count, *id);
+            copies |=
+                !ids_contain(p->isr, p->isr_count, *id) && image_broker_active(kit_image(k), *id);
         count += copies;
     }
     return count;
@@ -276,6 +278,60 @@ TEST(moves_that_only_wait_for_an_old_replica_keep_no_other_from_beginning)
         assert_int_equal(drain_left(kit_image(&k), 2) + drain_left(kit_image(&k), 3), 0);
         end(&k, c);
     }
+}
+
+static int moves_to(struct kit *k, int32_t node_id)
+{
+    int count = 0;
+    for (int32_t i = 0; i < 20; i++) {
+        const struct image_partition *p = kit_partition(k, "a", i);
+        count += ids_contain(p->adding, p->adding_count, node_id);
+    }
+    return count;
+}
+
+/* All partitions have a whole new replica on broker 4, and wait for broker 3. Then 4 goes down. */
+static struct controller *waiting_moves_lose_their_target(struct kit *k, int64_t *now_ms)
+{
+    struct controller *c = begin(k, 3);
+    join(k, 4, NULL);
+    assert_int_equal(KIT_FENCE(k, 3), ERR_NONE);
+    set_broker(k, 2, BROKER_DRAIN, SLICE("true"));
+    for (int64_t end_ms = *now_ms + 3 * (int64_t)DISKS_CHECK_MS; *now_ms < end_ms;)
+        *now_ms = drain_beside_broker_3(k, c, *now_ms);
+    assert_int_equal(moves_to(k, 4), 20);
+    join(k, 5, NULL);
+    assert_int_equal(KIT_FENCE(k, 4), ERR_NONE);
+    return c;
+}
+
+TEST(a_new_replica_is_given_up_only_when_it_has_itself_got_nothing_for_long)
+{
+    struct kit k;
+    int64_t now_ms = 1000050;
+    struct controller *c = waiting_moves_lose_their_target(&k, &now_ms);
+    int64_t down_ms = now_ms;
+    while (now_ms < down_ms + DISKS_CHECK_MS / 2)
+        now_ms = drain_beside_broker_3(&k, c, now_ms);
+    assert_int_equal(moves_to(&k, 5), 0);
+    while (now_ms < down_ms + 2 * (int64_t)DISKS_CHECK_MS)
+        now_ms = drain_beside_broker_3(&k, c, now_ms);
+    assert_int_equal(moves_to(&k, 5), 20);
+    controller_free(c);
+    kit_deinit(&k);
+}
+
+TEST(moves_whose_target_is_down_get_new_ones_a_few_at_a_time)
+{
+    struct kit k;
+    int64_t now_ms = 1000050;
+    struct controller *c = waiting_moves_lose_their_target(&k, &now_ms);
+    controller_activate(c, kit_image(&k), now_ms); /* it knows of no stuck move */
+    set_broker(&k, 4, BROKER_DRAIN, SLICE("true"));
+    drain_beside_broker_3(&k, c, now_ms);
+    assert_int_equal(moves_to(&k, 5), 20);
+    controller_free(c);
+    kit_deinit(&k);
 }
 
 /* Gives a partition three brokers in a row. The move may be refused. */
