@@ -358,6 +358,11 @@ void client_address(const struct client *c, char *out, size_t size)
     snprintf(out, size, strchr(c->host, ':') != NULL ? "[%s]:%d" : "%s:%d", c->host, c->port);
 }
 
+int64_t client_moved_ms(const struct client *c)
+{
+    return c->moved_ms;
+}
+
 uint32_t client_retransmissions(const struct client *c)
 {
     struct tcp_info info;

@@ -31,6 +31,8 @@ void client_on_lost(struct client *c, void (*lost)(void *arg), void *arg) ON(NET
 bool client_is(const struct client *c, const char *host, int32_t port);
 /* Writes host:port. */
 void client_address(const struct client *c, char *out, size_t size);
+/* When a part of an answer or of a large request last arrived; 0: none has. */
+int64_t client_moved_ms(const struct client *c) ON(NET);
 /* How many segments TCP has sent again on the current connection; 0 without one. */
 uint32_t client_retransmissions(const struct client *c) ON(NET);
 /* Whether it is connected, and the other machine has acknowledged all that was sent. */

@@ -17,6 +17,7 @@ from watch import until
 TOPIC = "idempotent"
 SILENT_S = 5
 TRIP_S = 0.1
+TURNS_S = 15  # the copy may first ask the silent broker who leads
 UNTOLD_S = 2  # a shorter silence of the source counts as no lag
 PLAN = dataclasses.replace(
     next(plan for plan in map(draw, itertools.count(1))
@@ -48,15 +49,27 @@ def oldest_missing_s(play):
 
 
 def test_a_partition_lags_until_it_has_what_its_new_leader_took_meanwhile(play):
-    """The copy's connection to that leader gets answers about other partitions all the time."""
+    """The copy's connection to that leader gets answers about other partitions all the time. It
+    learns of that leader late, because it asks the silent broker: first one, then the next."""
     east = play.pair.active
-    for _ in range(3):
+    for leader in east.cluster.members[:2]:
         east.await_whole()
-        leader = east.watch.latest.partitions[TOPIC, 0].leader
+        assert leader in {east.watch.latest.partitions[TOPIC, i].leader for i in (0, 1)}
         with east.harms.doing("power", east.cluster.nodes[leader]):
             time.sleep(SILENT_S)
             assert oldest_missing_s(play) > UNTOLD_S, "the harm had no effect"
         assert until(lambda: oldest_missing_s(play) < TRIP_S, 60, 0.01)
+
+
+@pytest.mark.parametrize("harm", ["pause", "power"])
+def test_a_copy_turns_to_the_new_leader_while_the_former_one_is_silent(play, harm):
+    east = play.pair.active
+    for partition in 0, 1, 0:
+        east.await_whole()
+        leader = east.watch.latest.partitions[TOPIC, partition].leader
+        with east.harms.doing(harm, east.cluster.nodes[leader]):
+            time.sleep(TURNS_S)
+            assert oldest_missing_s(play) < UNTOLD_S
 
 
 def test_the_empty_answer_of_a_source_that_throttles_hides_no_lag(play):

@@ -8,8 +8,6 @@
 #include "proto/base/clock.h"
 #include "replication/log/log_txn.h"
 
-#define SILENT_MS 2000 /* a source that has no news answers more often than this */
-
 struct news {
     struct mirrors *ms;
     struct image *img;

@@ -17,6 +17,7 @@
 
 #define RETRY_MS   1000 /* after an error that will not pass at once */
 #define REQUEST_MS 30000
+#define SILENT_MS  2000 /* a source that has no news answers more often than this */
 #define NOT_HEARD  (-1)
 #define LEFT_OUT   INT64_MAX
 

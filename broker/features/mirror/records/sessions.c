@@ -318,6 +318,21 @@ static bool request_send(struct source_session *l, const struct fetcher_request 
     return true;
 }
 
+static void turn_in(struct source_session *l, int64_t ms)
+{
+    event_add(l->timer, &(struct timeval){.tv_sec = ms / 1000, .tv_usec = ms % 1000 * 1000});
+}
+
+/* A broker that hangs or has lost its power says nothing, and others take its partitions over. But
+ * it may only be slow, so its answer is still awaited. */
+static void answer_await(struct source_session *l, int64_t now_ms) ON(NET)
+{
+    int64_t moved_ms = source_moved_ms(l->mirror->source, l->broker, l->index);
+    if (now_ms - MAX(l->sent_ms, moved_ms) >= SILENT_MS)
+        leaders_doubt(l->mirror);
+    turn_in(l, SILENT_MS / 2);
+}
+
 static void on_turn(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd, (void)what;
@@ -326,19 +341,24 @@ static void on_turn(evutil_socket_t fd, short what, void *arg)
     struct fetcher_request next;
     int64_t now_ms = clock_monotonic_ms();
     int64_t pause_ms = MAX(l->resume_ms, l->mirror->paid_us / 1000) - now_ms;
-    if (l->number != 0 || l->unsure)
+    if (l->number != 0) {
+        answer_await(l, now_ms);
+        return;
+    }
+    if (l->unsure)
         return;
     if (pause_ms <= 0) {
         arena_init(&l->arena, 0);
         if (fetcher_next(l->fetcher, now_ms, position_of, l->mirror->all, &l->arena, &next) &&
-            request_send(l, &next, now_ms))
+            request_send(l, &next, now_ms)) {
+            turn_in(l, SILENT_MS);
             return;
+        }
         arena_deinit(&l->arena);
         pause_ms = fetcher_pause_ms(l->fetcher, now_ms);
     }
-    struct timeval after = {.tv_sec = pause_ms / 1000, .tv_usec = pause_ms % 1000 * 1000};
     if (pause_ms >= 0)
-        event_add(l->timer, &after);
+        turn_in(l, pause_ms);
 }
 
 void session_wake(struct source_session *l)

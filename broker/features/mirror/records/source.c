@@ -571,3 +571,9 @@ void source_send(struct source *s, const struct source_request *request, source_
     list_push_back(&c->connection->waiting, &c->link);
     event_active(s->turn, EV_TIMEOUT, 0);
 }
+
+int64_t source_moved_ms(struct source *s, int32_t broker, int connection_id)
+{
+    const struct client *client = connection_get(s, broker, connection_id)->client;
+    return client != NULL ? client_moved_ms(client) : 0;
+}

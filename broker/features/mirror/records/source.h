@@ -56,3 +56,5 @@ void source_free(struct source *s) ON(NET);
 /* `answered` is called once, on this thread, and never before this function returns. */
 void source_send(struct source *s, const struct source_request *request, source_answered *answered,
                  void *arg) ON(NET);
+/* When a part of an answer last arrived on this connection; 0: none has. */
+int64_t source_moved_ms(struct source *s, int32_t broker, int connection_id) ON(NET);
