@@ -252,7 +252,8 @@ static int use_tier(struct coming *k)
     if (err != 0)
         return do_without_tier(k);
     k->has_tier = true;
-    k->newer = (struct newer){.stored = &k->tier, .file = &m->file, .each = newer_seen, .arg = k};
+    k->newer = (struct newer){
+        .stored = &k->tier, .file = &m->file, .path = m->path, .each = newer_seen, .arg = k};
     m->parts.stored = &k->tier;
     err = newer_find(&k->newer);
     FOR_EACH (r, m->logs, m->file.logs.count) {

@@ -1,16 +1,47 @@
 /* A later generation has another history. Its records are told, but cannot be used. */
 #include "broker/features/backup/newer.h"
 
+#include "broker/features/backup/downloads.h"
 #include "broker/features/backup/manifest.h"
+#include "proto/records.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
-static void end_note(struct newer *n, struct slice key, int64_t end_offset)
+/* A restore raises each leader epoch by twice as much (coord/image/tables.def). */
+#define EPOCHS_APART 5000
+
+struct fork_key {
+    struct uuid topic_id;
+    int64_t partition, generation;
+};
+
+struct fork {
+    struct download_range last; /* without its log */
+    struct piece_key key;
+    int64_t end_offset;
+    int32_t leader_epoch; /* of the upload */
+    bool has_own;         /* records that the generation has written, and not just restored */
+};
+
+static void fork_note(struct newer *n, int64_t generation, struct fork seen)
 {
-    if (end_offset > (intptr_t)map_find(&n->ends, key))
-        map_put(&n->ends, key, (void *)(intptr_t)end_offset);
+    struct fork_key key = {seen.key.topic_id, seen.key.partition, generation};
+    struct fork *known = map_find(&n->forks, MAP_KEY(key));
+    if (generation <= n->file->generation || seen.last.size == 0)
+        return;
+    if (known == NULL)
+        map_put(&n->forks, MAP_KEY(key), known = mem_zalloc(sizeof(*known)));
+    if (seen.end_offset > known->end_offset)
+        *known = seen;
+}
+
+static void end_note(struct map *ends, struct slice key, int64_t end_offset)
+{
+    if (end_offset > (intptr_t)map_find(ends, key))
+        map_put(ends, key, (void *)(intptr_t)end_offset);
 }
 
 static void piece_seen(void *arg, const struct restore_object *tail, const struct piece *piece)
@@ -19,10 +50,16 @@ static void piece_seen(void *arg, const struct restore_object *tail, const struc
     bool same = tail->generation == n->file->generation;
     if (piece->kind == PIECE_LEFT_OUT)
         return;
+    fork_note(n, tail->generation,
+              (struct fork){{n->stored, tail, .position = piece->position, .size = piece->size},
+                            piece->key,
+                            piece->end_offset,
+                            piece->leader_epoch,
+                            false});
     if (same && n->each != NULL)
         n->each(n->arg, tail, piece);
     if ((!same || tail->index > n->file->applied_index) && piece->end_offset > piece->start_offset)
-        end_note(n, MAP_KEY(piece->key), piece->end_offset);
+        end_note(&n->ends, MAP_KEY(piece->key), piece->end_offset);
 }
 
 static bool is_gone(const struct point_file *file, struct uuid topic_id)
@@ -51,9 +88,17 @@ static int objects_find(struct newer *n)
     vec_deinit(&folders.list);
     MAP_FOR_EACH (entry, &s->objects) {
         const struct stored_entries *found = entry->value;
-        FOR_EACH (e, found->list.items, found->list.count)
+        struct piece_key key;
+        memcpy(&key, entry->key.data, sizeof(key));
+        FOR_EACH (e, found->list.items, found->list.count) {
             if (e->generation >= n->file->generation)
-                end_note(n, entry->key, e->end_offset);
+                end_note(&n->ends, entry->key, e->end_offset);
+            if (e->level == 0)
+                fork_note(
+                    n, e->generation,
+                    (struct fork){
+                        {s, .object = e, .size = e->bytes}, key, e->end_offset, e->epoch, false});
+        }
     }
     return err;
 }
@@ -75,20 +120,58 @@ int newer_find(struct newer *n)
     return err == 0 ? objects_find(n) : err;
 }
 
+static int batches_look(void *arg, struct slice rest)
+{
+    struct fork *f = arg;
+    struct slice batch;
+    struct batch_header h;
+    int64_t apart = 0;
+    while (batch_next(&rest, &batch, &h) > 0)
+        apart = (int64_t)f->leader_epoch - h.leader_epoch;
+    f->has_own = rest.size > 0 || apart < EPOCHS_APART;
+    return 0;
+}
+
+/* Finds the end of the records that later generations have written themselves, in each partition.
+ * What cannot be read counts as such. */
+static void forks_read(struct newer *n, struct map *ends)
+{
+    struct downloads downloads = {.path = n->path};
+    MAP_FOR_EACH (entry, &n->forks) {
+        struct fork *f = entry->value;
+        struct point_log log = {.topic_id = f->key.topic_id, .partition = f->key.partition};
+        struct download_range range = f->last;
+        range.log = &log;
+        f->has_own = true;
+        if (downloads_take(&downloads, &range, false, batches_look, f) != 0 || f->has_own)
+            end_note(ends, MAP_KEY(f->key), f->end_offset);
+    }
+    downloads_deinit(&downloads);
+}
+
 int newer_tell(struct newer *n)
 {
+    struct map forked = {0};
     int lines = 0;
+    forks_read(n, &forked);
     FOR_EACH (log, n->file->logs.items, n->file->logs.count) {
         struct piece_key key = {log->topic_id, log->partition};
         int64_t end = (intptr_t)map_remove(&n->ends, MAP_KEY(key));
-        if (end <= MAX(log->log_end_offset, manifest_end_of(log)))
-            continue;
-        fprintf(stderr,
-                "millrace: %s-%d gives up the offsets %" PRId64 " to %" PRId64
-                ", which the tier's store has\n",
-                log->topic, log->partition, log->log_end_offset, end - 1);
-        lines++;
+        int64_t forked_end = (intptr_t)map_find(&forked, MAP_KEY(key));
+        bool is_longer = end > MAX(log->log_end_offset, manifest_end_of(log));
+        if (is_longer)
+            fprintf(stderr,
+                    "millrace: %s-%d gives up the offsets %" PRId64 " to %" PRId64
+                    ", which the tier's store has\n",
+                    log->topic, log->partition, log->log_end_offset, end - 1);
+        else if (forked_end > 0)
+            fprintf(stderr,
+                    "millrace: %s-%d gives up what was written after an earlier restore, which "
+                    "the tier's store has up to offset %" PRId64 "\n",
+                    log->topic, log->partition, forked_end - 1);
+        lines += is_longer || forked_end > 0;
     }
+    map_deinit(&forked);
     if (n->ends.count > 0)
         fprintf(stderr,
                 "millrace: this gives up %zu partitions in the tier's store that are newer "
@@ -101,4 +184,7 @@ void newer_deinit(struct newer *n)
 {
     vec_deinit(&n->all.list);
     map_deinit(&n->ends);
+    MAP_FOR_EACH (entry, &n->forks)
+        free(entry->value);
+    map_deinit(&n->forks);
 }

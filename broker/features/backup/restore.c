@@ -319,7 +319,9 @@ static void note_end(struct restoring *r, const struct backup_log *log, int64_t 
 /* Nothing is lost before the node starts. */
 static void tell_newer(struct restoring *r, const struct config *c)
 {
-    struct newer newer = {.stored = &r->stored, .file = &r->heads};
+    char path[FS_PATH_MAX + 32];
+    snprintf(path, sizeof(path), "%s/.millrace-download", r->places.log_dirs.items[0]);
+    struct newer newer = {.stored = &r->stored, .file = &r->heads, .path = path};
     if (r->read_only || !store_is_wanted(c) || r->heads.store_id[0] == '\0')
         return;
     if ((r->tiered.count == 0 && stored_open(&r->stored, c) != 0) || newer_find(&newer) != 0)

@@ -240,6 +240,37 @@ def test_a_restore_takes_what_is_newer_in_the_tier_or_says_what_it_gives_up(make
     assert values_of(cluster, "t") == [values[:100]]
 
 
+@pytest.mark.parametrize("held_in", ["objects", "tails"])
+def test_a_restore_names_what_was_written_after_an_earlier_one_at_lower_offsets(
+        make_cluster, tmp_path, held_in):
+    store, url = tmp_path / "store", tmp_path / "backup"
+    cluster = make_cluster(1, **{**tier_settings(store), **POINTS})
+    tier = Tier(cluster, store)
+    values = tier.fill(tier.create_topic("t", replicas=1), 10)
+    if held_in == "tails":
+        set_topic(cluster.bootstrap(), "t", "local.retention.ms", "-2")
+    values += tier.fill("t", 10)
+    first = create(cluster, url)
+    await_point(cluster)
+    values += tier.fill("t", 100)
+    create(cluster, url)
+
+    def in_store():
+        await_point(cluster)
+        lose_everything(cluster)
+
+    come_back(cluster, url, "--at", first["time"])
+    in_store()  # only records that the newest backup has too
+    millrace("restore", cluster, 1, url, "--dry-run")
+    come_back(cluster, url, "--at", first["time"])
+    tier.fill("t", 5)
+    in_store()
+    told = millrace("restore", cluster, 1, url, status=1)
+    assert "t-0 gives up what was written after an earlier restore" in told and "offset 24" in told
+    come_back(cluster, url, "--accept", "newer-records")
+    assert values_of(cluster, "t") == [values]
+
+
 def test_topics_that_were_deleted_tiered_or_made_around_a_backup(make_cluster, tmp_path):
     """The store has no restore points that would tell of them."""
     url = tmp_path / "backup"
