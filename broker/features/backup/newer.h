@@ -1,7 +1,7 @@
 /* What the tier's store has beyond a backup. The restored cluster gives up what it does not get. */
 #pragma once
 
-#include "broker/features/backup/stored.h"
+#include "broker/features/backup/forks.h"
 
 struct newer {
     /* The caller sets these, and zeroes the others. */
@@ -13,8 +13,9 @@ struct newer {
     void *arg;
 
     struct restore_objects all;
-    struct map ends;  /* struct piece_key -> the highest end offset in objects and later tails */
-    struct map forks; /* a partition and a later generation -> the last batches that it uploaded */
+    struct map ends; /* struct piece_key -> the highest end offset in objects and later tails */
+    struct forks forks;
+    int64_t marked; /* the newest generation that has marked the store, and was not taken back */
 };
 
 /* Lists the objects, and reads the lists of the tails. Prints why it fails. */

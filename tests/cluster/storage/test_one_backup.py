@@ -267,7 +267,35 @@ def test_a_restore_names_what_was_written_after_an_earlier_one_at_lower_offsets(
     in_store()
     told = millrace("restore", cluster, 1, url, status=1)
     assert "t-0 gives up what was written after an earlier restore" in told and "offset 24" in told
+    if held_in == "tails":  # then only a third cluster has them, which has written nothing
+        former = set(store.glob("*/points/*.tail"))
+        come_back(cluster, f"file://{store}")
+        until(lambda: not any(tail.exists() for tail in former), what="the end of the old tails")
+        in_store()
+        assert "offset 24" in millrace("restore", cluster, 1, url, status=1)
     come_back(cluster, url, "--accept", "newer-records")
+    assert values_of(cluster, "t") == [values]
+
+
+def test_a_restore_that_was_taken_back_spoils_no_later_backup(make_cluster, tmp_path):
+    store, url = tmp_path / "store", tmp_path / "backup"
+    cluster = make_cluster(1, **tier_settings(store))
+    tier = Tier(cluster, store)
+    values = tier.fill(tier.create_topic("t", replicas=1), 20)
+    create(cluster, url)
+    cluster.kill(1)
+    shutil.copytree(cluster.data(1), tmp_path / "real")
+    come_back(cluster, url)
+    tier.fill("t", 10)
+    tier.await_only_in_store("t", 30)
+    lose_everything(cluster)
+    max(store.glob("*/generations/*")).unlink()
+    shutil.copytree(tmp_path / "real", cluster.data(1))
+    cluster.start(1)
+    cluster.up_again()
+    values += tier.fill("t", 40)
+    create(cluster, url)
+    come_back(cluster, url)
     assert values_of(cluster, "t") == [values]
 
 
