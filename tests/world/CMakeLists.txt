@@ -17,7 +17,9 @@ add_dependencies(millrace_mutants generated)
 add_test(NAME world_clients_checks COMMAND ${Python3_EXECUTABLE} -B -m clients.selftest
          WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})
 set(HERE ${CMAKE_CURRENT_SOURCE_DIR})
-add_test(NAME world_selftests COMMAND ${HERE}/selftests/run -q --ignore test_mutants.py)
+add_test(NAME world_selftests COMMAND ${HERE}/selftests/run -q --ignore test_mutants.py
+         --ignore test_release.py)
+add_test(NAME world_release COMMAND ${HERE}/selftests/run -q test_release.py)
 add_test(NAME world_mutants COMMAND ${HERE}/selftests/run -q test_mutants.py)
 add_test(NAME world_twice COMMAND ${HERE}/run 1-4 --twice)
 add_test(NAME world_seeds COMMAND ${HERE}/run 5-60)
@@ -32,6 +34,6 @@ foreach(file ${STORY_FILES})
 endforeach()
 set(VARIABLES MILLRACE=$<TARGET_FILE:millrace> MILLRACE_MUTANTS=$<TARGET_FILE:millrace_mutants>
               MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients)
-set_tests_properties(world_clients_checks world_selftests world_mutants world_twice world_seeds
-  world_operating_seeds world_sites_twice world_sites_seeds ${STORIES}
+set_tests_properties(world_clients_checks world_selftests world_mutants world_release world_twice
+  world_seeds world_operating_seeds world_sites_twice world_sites_seeds ${STORIES}
   PROPERTIES LABELS world TIMEOUT 1800 SKIP_RETURN_CODE 77 ENVIRONMENT "${VARIABLES}")

@@ -46,6 +46,11 @@ class Programs(NamedTuple):
     released: Path
     variables: dict[str, str]
     on_start: Callable[[int, int], None]  # gets the host and the pid, before its first turn
+    commands: Path | None = None  # what the operator runs, if that is not `today`
+
+    @property
+    def for_commands(self) -> Path:
+        return self.commands or self.today
 
 
 class Outcome(NamedTuple):
@@ -214,7 +219,8 @@ class Cluster:
         """Runs a command of today's version on the operator's machine."""
         output = ROOT / f"command-{next(COMMANDS)}"
         process = Process(OPERATOR_HOST,
-                          [self.programs.today, *map(str, words), "-b", self.brokers(at)], output)
+                          [self.programs.for_commands, *map(str, words), "-b", self.brokers(at)],
+                          output)
         status = process.wait(limit_s)
         process.kill()
         return Outcome(status, output.read_text(errors="replace").strip())

@@ -174,7 +174,7 @@ def main() -> None:
     on_start = debugger(options["gdb"], options["gdb_words"])
     play = kinds.module(options["kind"], "play").Play(
         plan, Programs(Path(options["today"]), Path(options["released"]), options["variables"],
-                       on_start))
+                       on_start, Path(options["commands"])))
     in_thread(play.story, play.run).join()
     story, trace = play.story, f"{model.MODEL.trace % 2**64:016x}"
     logs = sorted(model.ROOT.glob("*.log"))

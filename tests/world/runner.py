@@ -60,6 +60,7 @@ class Runner:
         options = self.options
         given = {"kind": options.kind, "seed": seed, "only": only,
                  "today": str(options.binary.resolve()),
+                 "commands": str((options.commands or options.binary).resolve()),
                  "released": last_release() if draw(options.kind, seed).released else "",
                  "variables": dict(each.split("=", 1) for each in options.variable),
                  "gdb": options.gdb, "gdb_words": shlex.split(options.gdb_options),
@@ -96,6 +97,8 @@ class Runner:
     def command(self, result: Result) -> str:
         words = ["tests/world/run", str(result.seed), "--binary", str(self.options.binary),
                  *(f"--variable={each}" for each in self.options.variable)]
+        if self.options.commands:
+            words.append(f"--commands={self.options.commands}")
         if self.options.kind != KINDS[0]:
             words.append(f"--kind={self.options.kind}")
         if result.only is not None:
@@ -152,6 +155,7 @@ def parse(words: Iterable[str]) -> argparse.Namespace:
     add("--hours", type=float, help="run new seeds for so long")
     add("--jobs", type=int, default=0, help="default: 1, and with new seeds one for each core")
     add("--binary", type=Path, default=os.environ.get("MILLRACE", "build/gcc/millrace"))
+    add("--commands", type=Path, metavar="BINARY", help="for the operator, if --binary is older")
     add("--variable", action="append", default=[], metavar="NAME=VALUE", help="for the nodes")
     add("--only", type=numbers, metavar="STEPS", help="leave out all other harms and tasks")
     add("--shorten", action=argparse.BooleanOptionalAction,

@@ -163,7 +163,7 @@ class Site:
         words, name = [*map(str, words)], f"command-{next(COMMANDS)}"
         given, *outputs = (ROOT / f"{name}.{ending}" for ending in ("in", "out", "errors"))
         given.write_text(text)
-        process = Process(host, [self.cluster.programs.today, *words], outputs[0],
+        process = Process(host, [self.cluster.programs.for_commands, *words], outputs[0],
                           {"TMPDIR": str(ROOT)}, outputs[1], given)
         status = process.wait(limit_s or 2 * PATIENCE_S)
         process.kill()
