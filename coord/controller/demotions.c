@@ -156,7 +156,9 @@ static int64_t wait_ms(int32_t count)
     return backoff_ms(DEMOTION_WAIT_MS, DEMOTION_WAIT_MS_MAX, MAX(count, 1));
 }
 
-/* Slowness counts only if it is seen most of the time, since single measurements scatter. */
+/* Slowness counts only if it is seen most of the time, since single measurements scatter. The same
+ * measure holds for a demoted broker, or one that was good enough before might never return. The
+ * growing wait keeps one at the limit from coming and going. */
 static void slowness_weigh(struct watched *w, struct health_verdict *v, int64_t now_ms)
 {
     int64_t passed_ms = now_ms - w->judged_ms;
@@ -166,8 +168,8 @@ static void slowness_weigh(struct watched *w, struct health_verdict *v, int64_t 
         w->slow_ms = MAX(w->slow_ms - 2 * passed_ms, (int64_t)0);
         return;
     }
-    w->slow_ms = MIN(w->slow_ms + passed_ms, (int64_t)SLOW_LASTS_MS);
-    w->on_trial = w->slow_ms < SLOW_LASTS_MS / (w->seen.demoted == DEMOTION_SLOW ? 2 : 1);
+    w->slow_ms = MIN(w->slow_ms + passed_ms, (int64_t)(2 * SLOW_LASTS_MS));
+    w->on_trial = w->slow_ms < SLOW_LASTS_MS;
     if (w->on_trial)
         v->kind = DEMOTION_NONE;
 }

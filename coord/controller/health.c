@@ -128,11 +128,10 @@ static bool is_known_to_hang(const struct health_broker *b)
     return b->demoted == DEMOTION_STUCK;
 }
 
-/* A demoted broker has to become twice as good, so that it does not come and go at the limit. */
 static bool is_slow(const struct health_view *v, const struct health_broker *b,
                     const struct health_folder *f, bool proved)
 {
-    int64_t us = cost_us(f) * (b->demoted == DEMOTION_SLOW ? 2 : 1);
+    int64_t us = cost_us(f);
     return v->judges_slowness && us >= SLOW_US && most_are_quicker(v, b, us / SLOW_FACTOR, proved);
 }
 

@@ -431,12 +431,57 @@ KIT_TEST(single_measurements_neither_hide_slowness_nor_prolong_it)
 KIT_TEST(a_disk_that_is_slow_most_of_the_time_stays_demoted)
 {
     struct world *w = *state;
-    w->of[1].sync_us = 500000;
-    assert_string_equal(after(w, 5000), "slow,,");
+    int paused = 0;
     for (int i = 0; i < 240; i++) {
-        w->of[1].sync_us = i % 16 < 6 ? 0 : 500000;
-        assert_string_equal(after(w, STEP_MS), "slow,,");
+        w->of[1].sync_us = i % 20 < 14 ? 500000 : 0;
+        assert_string_equal(after(w, STEP_MS), i < 11 ? ",," : "slow,,");
     }
+    for (int i = 0; i < 240; i++) {
+        w->of[1].sync_us = i % 20 < 14 ? 500000 : 0;
+        assert_string_equal(after(w, STEP_MS), "slow,,");
+        paused += w->of[1].advice.pauses;
+    }
+    assert_int_equal(paused, 0); /* its drain goes on */
+}
+
+KIT_TEST(a_disk_that_was_good_enough_before_its_demotion_is_so_afterwards)
+{
+    struct world *w = *state;
+    const struct harm usual = {.sync_us = 20000};
+    w->of[1] = usual;
+    assert_string_equal(after(w, 60000), ",,");
+    w->of[1].sync_us = 500000;
+    assert_string_equal(after(w, 4000), "slow,,");
+    w->of[1] = usual;
+    assert_string_equal(after(w, DEMOTION_WAIT_MS + STEP_MS), ",,");
+    w->of[1].full = true;
+    assert_string_equal(after(w, 1000), "stuck,,");
+    w->of[1] = usual;
+    assert_string_equal(after(w, 2 * DEMOTION_WAIT_MS + STEP_MS), ",,");
+}
+
+KIT_TEST(slow_moments_that_demote_nobody_keep_nobody_demoted)
+{
+    struct world *w = *state;
+    for (int demotions = 0; demotions < 4; demotions++) {
+        for (int i = 0; i < 400; i++) {
+            w->of[1].sync_us = i % 20 < 12 ? 0 : 500000;
+            pass(w, STEP_MS);
+        }
+        assert_string_equal(after(w, 0), ",,");
+        assert_int_equal(w->ends, demotions);
+        assert_string_equal(after(w, 4000), "slow,,");
+    }
+}
+
+KIT_TEST(a_disk_that_is_slow_only_while_it_leads_is_tried_ever_more_seldom)
+{
+    struct world *w = *state;
+    for (int ms = 0; ms < 3600000; ms += STEP_MS) {
+        w->of[1].sync_us = broker(w, 1)->demotion.kind == DEMOTION_NONE ? 26000 : 24000;
+        pass(w, STEP_MS);
+    }
+    assert_in_range(w->ends, 7, 12);
 }
 
 KIT_TEST(the_judging_of_slowness_can_be_off)

@@ -102,7 +102,7 @@ TEST(a_broker_is_no_witness_against_itself)
     assert_false(judged(&m).fails_over);
 }
 
-TEST(a_slow_disk_takes_25_ms_and_has_to_become_twice_as_quick)
+TEST(a_slow_disk_takes_25_ms_whether_it_is_demoted_or_not)
 {
     struct moment m;
     all_well(&m, 3);
@@ -111,9 +111,8 @@ TEST(a_slow_disk_takes_25_ms_and_has_to_become_twice_as_quick)
     m.folders[0][0].sync_us = 25000;
     assert_int_equal(judged(&m).kind, DEMOTION_SLOW);
     m.of[0].demoted = DEMOTION_SLOW;
-    m.folders[0][0].sync_us = 12500;
     assert_int_equal(judged(&m).kind, DEMOTION_SLOW);
-    m.folders[0][0].sync_us = 12499;
+    m.folders[0][0].sync_us = 24999;
     assert_int_equal(judged(&m).kind, DEMOTION_NONE);
 }
 
