@@ -21,11 +21,16 @@ add_test(NAME world_selftests COMMAND ${HERE}/selftests/run -q --ignore test_mut
          --ignore test_release.py)
 add_test(NAME world_release COMMAND ${HERE}/selftests/run -q test_release.py)
 add_test(NAME world_mutants COMMAND ${HERE}/selftests/run -q test_mutants.py)
-add_test(NAME world_twice COMMAND ${HERE}/run 1-4 --twice)
-add_test(NAME world_seeds COMMAND ${HERE}/run 5-60)
-add_test(NAME world_sites_twice COMMAND ${HERE}/run --kind sites 1-2 --twice)
-add_test(NAME world_sites_seeds COMMAND ${HERE}/run --kind sites 3-12)
-add_test(NAME world_operating_seeds COMMAND ${HERE}/run --kind operating 1-7)
+# Seeds never wait, so they get all cores and have them alone. Together they may take five minutes.
+cmake_host_system_information(RESULT CORES QUERY NUMBER_OF_LOGICAL_CORES)
+set(SEEDS ${HERE}/run --jobs ${CORES})
+add_test(NAME world_twice COMMAND ${SEEDS} 1-4 --twice)
+add_test(NAME world_seeds COMMAND ${SEEDS} 5-60)
+add_test(NAME world_sites_twice COMMAND ${SEEDS} --kind sites 1-2 --twice)
+add_test(NAME world_sites_seeds COMMAND ${SEEDS} --kind sites 3-12)
+add_test(NAME world_operating_seeds COMMAND ${SEEDS} --kind operating 1-7)
+set(SEEDED world_twice world_seeds world_sites_twice world_sites_seeds world_operating_seeds)
+set_tests_properties(${SEEDED} PROPERTIES RUN_SERIAL ON)
 file(GLOB STORY_FILES CONFIGURE_DEPENDS RELATIVE ${HERE}/stories stories/test_*.py)
 foreach(file ${STORY_FILES})
   string(REGEX REPLACE "test_(.*).py" "world_\\1" name ${file})
@@ -34,6 +39,6 @@ foreach(file ${STORY_FILES})
 endforeach()
 set(VARIABLES MILLRACE=$<TARGET_FILE:millrace> MILLRACE_MUTANTS=$<TARGET_FILE:millrace_mutants>
               MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients)
-set_tests_properties(world_clients_checks world_selftests world_mutants world_release world_twice
-  world_seeds world_operating_seeds world_sites_twice world_sites_seeds ${STORIES}
+set_tests_properties(world_clients_checks world_selftests world_mutants world_release ${SEEDED}
+  ${STORIES}
   PROPERTIES LABELS world TIMEOUT 1800 SKIP_RETURN_CODE 77 ENVIRONMENT "${VARIABLES}")
