@@ -176,7 +176,7 @@
 /* New partitions do not count both the old and the new replicas of a first one that moves. */
 #define LEVEL_RESTING_FACTOR 6
 
-/* A replica that a move is adding stays so if the move is asked for again or changed. */
+/* A replica that a move is adding stays so, or goes, if the move is asked for again or changed. */
 #define LEVEL_REPEATED_MOVES 6
 
 int level_of(const struct image *img);

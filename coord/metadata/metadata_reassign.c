@@ -10,6 +10,7 @@
  * If the end removes the leader, a handover comes first (metadata_handover.c).
  */
 #include "coord/image/best_log.h"
+#include "coord/image/cordon.h"
 #include "coord/image/level.h"
 #include "coord/metadata/elect.h"
 #include "coord/metadata/metadata_internal.h"
@@ -213,13 +214,30 @@ static struct ids adding_of(const struct image *img, const struct image_partitio
     return adding;
 }
 
+/* A new replica on a drained broker goes at once, as in a cancel, unless it may have records that
+ * are nowhere else. Otherwise it would count as an old one. On any other broker it stays until the
+ * end, so that a drain does not choose a target again that has failed. */
+static struct ids removing_of(const struct image *img, const struct image_partition *p,
+                              const struct alter_reassignment *c)
+{
+    struct ids dropped =
+        ids_without(p->replicas, p->replicas_count, c->replicas, c->replicas_count);
+    if (level_of(img) < LEVEL_REPEATED_MOVES || p->leader < 0)
+        return dropped;
+    struct ids removing = {0};
+    FOR_EACH (id, dropped.items, dropped.count)
+        if (!ids_contain(p->adding, p->adding_count, *id) || partition_has_member(p, *id) ||
+            !drain_is_wanted(img, *id))
+            removing.items[removing.count++] = *id;
+    return removing;
+}
+
 static void begin(struct apply *a, struct uuid topic_id, const struct alter_reassignment *c)
 {
     const struct image_topic *topic = image_find_topic_by_id(a->m->img, topic_id);
     const struct image_partition *p = &topic->partitions[c->partition];
     struct ids adding = adding_of(a->m->img, p, c);
-    struct ids removing =
-        ids_without(p->replicas, p->replicas_count, c->replicas, c->replicas_count);
+    struct ids removing = removing_of(a->m->img, p, c);
     struct ids all = ids_without(c->replicas, c->replicas_count, NULL, 0);
     for (int i = 0; i < removing.count; i++)
         all.items[all.count++] = removing.items[i];

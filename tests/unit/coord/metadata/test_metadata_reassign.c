@@ -1,6 +1,7 @@
 /* Partition reassignments, and the settings of brokers, groups and clients. */
 #include "metadata_kit.h"
 
+#include "coord/image/cordon.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/resource_config.h"
 
@@ -158,6 +159,57 @@ TEST(a_target_without_a_further_replica_goes_on_adding_what_it_names)
     assert_ids(p->adding, p->adding_count, 3);
     assert_ids(p->removing, p->removing_count, 4, 1);
     kit_deinit(&k);
+}
+
+static void drain(struct kit *k, const char *node_id)
+{
+    struct command_config_op op = {
+        .name = BROKER_DRAIN, .operation = CONFIG_SET, .value = SLICE("true")};
+    struct alter_resource c = {
+        .kind = RESOURCE_BROKER, .name = slice_from_text(node_id), .ops = &op, .ops_count = 1};
+    assert_int_equal(KIT_RUN(k, alter_resource, &c), ERR_NONE);
+}
+
+TEST(a_new_replica_on_a_drained_broker_goes_at_once)
+{
+    struct kit k;
+    begin(&k, 4);
+    kit_level(&k, LEVEL_REPEATED_MOVES);
+    assert_int_equal(reassign(&k, IDS(1, 3), 2, false), ERR_NONE);
+    drain(&k, "3");
+    assert_int_equal(reassign(&k, IDS(1, 4), 2, false), ERR_NONE);
+    const struct image_partition *p = kit_partition(&k, "t", 0);
+    assert_ids(p->replicas, p->replicas_count, 1, 4, 2);
+    struct create_partitions c = {SLICE("t"), 2, NULL, -1};
+    assert_int_equal(KIT_RUN(&k, create_partitions, &c), ERR_NONE);
+    assert_int_equal(kit_partition(&k, "t", 1)->replicas_count, 2);
+    assert_int_equal(reassign(&k, NULL, -1, false), ERR_NONE);
+    p = kit_partition(&k, "t", 0);
+    assert_ids(p->replicas, p->replicas_count, 1, 2);
+    kit_deinit(&k);
+}
+
+/* It may have records that are nowhere else, or a drain must know that it has tried this broker. At
+ * a lower level, all nodes must decide as the older ones do. */
+TEST(any_other_new_replica_that_is_dropped_stays_until_the_end)
+{
+    enum { IN_SYNC, NO_LEADER, NOT_DRAINED, LOWER_LEVEL, CASES };
+    for (int why = 0; why < CASES; why++) {
+        struct kit k;
+        begin(&k, 5);
+        kit_level(&k, LEVEL_REPEATED_MOVES - (why == LOWER_LEVEL));
+        assert_int_equal(reassign(&k, IDS(3, 4), 2, false), ERR_NONE);
+        if (why == IN_SYNC)
+            assert_int_equal(kit_isr(&k, "t", IDS(1, 2, 3), 3), ERR_NONE);
+        for (int32_t id = 1; why == NO_LEADER && id <= 2; id++)
+            assert_int_equal(KIT_FENCE(&k, id), ERR_NONE);
+        if (why != NOT_DRAINED)
+            drain(&k, "3");
+        assert_int_equal(reassign(&k, IDS(5, 4), 2, false), ERR_NONE);
+        const struct image_partition *p = kit_partition(&k, "t", 0);
+        assert_ids(p->removing, p->removing_count, 3, 1, 2);
+        kit_deinit(&k);
+    }
 }
 
 /* Broker 3 may be one of the last copies by then. */
