@@ -216,6 +216,8 @@ static int32_t first_of(const int32_t *ids, int count)
 static void move_compare(struct diff *d)
 {
     int32_t lost = first_only_in(d->was, d->is), got = first_only_in(d->is, d->was);
+    if (ids_contain(d->is->removing, d->is->removing_count, got)) /* a new target has dropped it */
+        got = -1;
     int32_t was_from = first_of(d->was->removing, d->was->removing_count);
     int32_t was_to = first_of(d->was->adding, d->was->adding_count);
     int32_t from = first_of(d->is->removing, d->is->removing_count);

@@ -209,3 +209,20 @@ def test_a_move_that_has_just_ended_adds_no_replica_to_the_next(make_cluster):
         creation.join()
     assert moved.returncode == 0, moved.stderr
     assert list(cluster.seen_by(near, topic)[0].replicas) == [near]
+
+
+def test_a_move_whose_new_replica_is_dropped_is_told_as_canceled(make_cluster):
+    cluster = make_cluster(4, auto_balance="false")
+    topic = cluster.create_on("slow", [1], min_insync_replicas="1")
+    cluster.write(topic, [b"a record"])
+    cluster.stop(3)
+    cluster.stop(4)
+
+    def events():
+        return run_at(cluster.address(1), "events", "-t", topic).stdout
+
+    for node in 4, 3:
+        moved = run_at(cluster.address(1), "move", "start", topic, "--to", node, "-r", 1, "--yes")
+        assert moved.returncode == 0, moved.stderr
+        until(lambda to=node: f"to broker {to}" in events(), what="the event")
+    assert "to broker 4 was canceled" in events() and "completed" not in events()
