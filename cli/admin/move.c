@@ -238,9 +238,20 @@ static int folders_choose(struct cluster *c, const struct move_plan *plan)
     return status;
 }
 
+static struct slice folders_text(struct cluster *c, const struct target *t)
+{
+    struct slice text = t->log_dirs != NULL ? t->log_dirs[0] : SLICE("any");
+    for (int32_t k = 1; t->log_dirs != NULL && k < t->count; k++)
+        text = arena_printf(&c->arena, SLICE_FMT "," SLICE_FMT, SLICE_ARG(text),
+                            SLICE_ARG(t->log_dirs[k]));
+    return text;
+}
+
 static void plan_print(struct cluster *c, const struct move_plan *plan)
 {
-    struct table t = {.heads = "TOPIC|>PARTITION|FROM|TO"};
+    bool with_folders = plan_names_folders(plan);
+    struct table t = {.heads = with_folders ? "TOPIC|>PARTITION|FROM|TO|LOG FOLDERS"
+                                            : "TOPIC|>PARTITION|FROM|TO"};
     struct buffer b = {0};
     for (size_t i = 0; i < plan->chosen.count; i++) {
         const struct chosen_partition *it = &plan->chosen.items[i];
@@ -258,6 +269,8 @@ static void plan_print(struct cluster *c, const struct move_plan *plan)
         table_add_number(&t, it->p->partition_index);
         table_add_text(&t, numbers_text(c, it->p->replica_nodes, it->p->replica_nodes_count));
         table_add_text(&t, numbers_text(c, target->replicas, target->count));
+        if (with_folders)
+            table_add_text(&t, folders_text(c, target));
     }
     if (!c->json)
         table_print(&t);
@@ -278,6 +291,9 @@ int run_move_start(struct cluster *c, const struct args *a)
         status = throttle_set(c, &plan, rate, true);
     if (status != STATUS_DONE)
         return status;
+    if (rate > 0 && plan_names_folders(&plan))
+        say(STATUS_DONE, "--throttle has no effect on moves between the disks of a broker. Set "
+                         "replica.alter.log.dirs.io.max.bytes.per.second for those");
     plan_print(c, &plan);
     if (arg(a, "dry-run") != NULL)
         return STATUS_DONE;

@@ -23,6 +23,7 @@ int plan_read(struct cluster *c, const struct args *a, struct move_plan *out) MU
 
 /* move_check.c: refuses a plan of which the cluster would refuse a part. */
 int plan_check(struct cluster *c, const struct move_plan *plan) MUST_CHECK;
+bool plan_names_folders(const struct move_plan *plan);
 
 /* move_throttle.c: sets Kafka's throttle (KIP-73) for the plan's replicas and brokers. */
 int throttle_set(struct cluster *c, const struct move_plan *plan, int64_t bytes_per_s,

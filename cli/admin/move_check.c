@@ -6,10 +6,10 @@
 #define ANSWER_MS 5000
 
 /* It is empty if the broker does not answer. A move to a broker that is down is allowed. */
-static struct describe_log_dirs_response folders_ask(struct cluster *c, int32_t id)
+static struct describe_log_dirs_response folders_ask(struct cluster *c, int32_t id, bool with_sizes)
 {
     struct describe_log_dirs_topic none;
-    struct describe_log_dirs_request in = {.topics = &none};
+    struct describe_log_dirs_request in = {.topics = &none, .topics_count = with_sizes ? -1 : 0};
     struct describe_log_dirs_response out = {0};
     struct cluster_node *node = cluster_node(c, id);
     if (node == NULL || !cluster_stream(c, node))
@@ -28,11 +28,68 @@ static const char *folder_problem(const struct describe_log_dirs_response *all, 
     bool any = slice_equals_text(path, "any");
     if (all->results_count <= 0)
         return any ? NULL : "does not list its log folders";
-    FOR_EACH (it, all->results, all->results_count)
-        if (!it->is_cordoned &&
-            (any || (slice_equal(it->log_dir, path) && it->error_code == ERR_NONE)))
+    FOR_EACH (it, all->results, all->results_count) {
+        if (any && !it->is_cordoned)
             return NULL;
+        if (slice_equal(it->log_dir, path) && it->error_code == ERR_NONE)
+            return it->is_cordoned ? "has cordoned that log folder (cordoned.log.dirs)" : NULL;
+    }
     return any ? "has only cordoned log folders" : "has no usable log folder of that name";
+}
+
+/* The folder that the plan names for this broker's replica, or a null slice. */
+static struct slice folder_wanted(const struct move_plan *plan, struct slice topic,
+                                  int32_t partition, int32_t broker)
+{
+    const struct chosen_partition *it = chosen_find(&plan->chosen, topic, partition);
+    const struct target *t = it != NULL ? &plan->targets[it - plan->chosen.items] : NULL;
+    for (int32_t k = 0; t != NULL && t->log_dirs != NULL && k < t->count; k++)
+        if (t->replicas[k] == broker && !slice_equals_text(t->log_dirs[k], "any"))
+            return t->log_dirs[k];
+    return SLICE_NULL;
+}
+
+/* The bytes that a folder gets from the broker's other folders, less those that it gives to them.
+ * What an earlier command has copied is there already. */
+static int64_t gain_of(const struct move_plan *plan, int32_t broker,
+                       const struct describe_log_dirs_response *all, struct slice path)
+{
+    int64_t bytes = 0;
+    FOR_EACH (from, all->results, all->results_count)
+        FOR_EACH (topic, from->topics, from->topics_count)
+            FOR_EACH (p, topic->partitions, topic->partitions_count) {
+                struct slice to = folder_wanted(plan, topic->name, p->partition_index, broker);
+                if (slice_is_null(to))
+                    continue;
+                bytes += !p->is_future_key && slice_equal(to, path) ? p->partition_size : 0;
+                bytes -= slice_equal(from->log_dir, path) ? p->partition_size : 0;
+            }
+    return bytes;
+}
+
+/* Such a move would wait for room, and only the broker's log would say so. */
+static int room_check(const struct move_plan *plan, int32_t broker,
+                      const struct describe_log_dirs_response *all)
+{
+    FOR_EACH (it, all->results, all->results_count) {
+        int64_t bytes = gain_of(plan, broker, all, it->log_dir);
+        if (it->usable_bytes >= 0 && bytes > it->usable_bytes)
+            return say(STATUS_REFUSED,
+                       "nothing was changed: " SLICE_FMT " on broker %d has no room for %lld "
+                       "bytes, since only %lld are free",
+                       SLICE_ARG(it->log_dir), broker, (long long)bytes,
+                       (long long)it->usable_bytes);
+    }
+    return STATUS_DONE;
+}
+
+bool plan_names_folders(const struct move_plan *plan)
+{
+    FOR_EACH (t, plan->targets, plan->chosen.count)
+        FOR_EACH (path, t->log_dirs, t->log_dirs != NULL ? t->count : 0)
+            if (!slice_equals_text(*path, "any"))
+                return true;
+    return false;
 }
 
 static int replicas_check(struct cluster *c, const struct move_plan *plan,
@@ -43,7 +100,7 @@ static int replicas_check(struct cluster *c, const struct move_plan *plan,
     int status = STATUS_DONE;
     for (int32_t b = 0; b < all->brokers_count; b++)
         if (!all->brokers[b].is_fenced)
-            folders[b] = folders_ask(c, all->brokers[b].broker_id);
+            folders[b] = folders_ask(c, all->brokers[b].broker_id, plan_names_folders(plan));
     for (size_t i = 0; i < plan->chosen.count && status == STATUS_DONE; i++) {
         const struct chosen_partition *it = &plan->chosen.items[i];
         const struct target *t = &plan->targets[i];
@@ -62,6 +119,8 @@ static int replicas_check(struct cluster *c, const struct move_plan *plan,
                                      problem);
         }
     }
+    for (int32_t b = 0; b < all->brokers_count && status == STATUS_DONE; b++)
+        status = room_check(plan, all->brokers[b].broker_id, &folders[b]);
     return status;
 }
 

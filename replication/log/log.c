@@ -218,17 +218,6 @@ int log_retire(struct log *log, char retired[FS_PATH_MAX])
     return err != 0 ? err : fs->rename(fs->arg, from, retired);
 }
 
-int log_delete(struct log *log)
-{
-    const struct fs *fs = log->fs;
-    char retired[FS_PATH_MAX];
-    /* The new name is not synced. If a power cut brings the old name back, the id in
-     * partition.metadata is that of the old topic, and the next start sets the folder aside. A new
-     * log of the same name syncs the folder above it before any of its records count. */
-    int err = log_retire(log, retired);
-    return err != 0 ? err : partition_folder_remove(fs, retired);
-}
-
 int log_succeed(struct log *next, const struct log *log, const char *dir)
 {
     char path[FS_PATH_MAX];

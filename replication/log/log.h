@@ -113,10 +113,10 @@ int log_peek(const char *dir, const struct fs *fs, const struct log_config *conf
 void log_close(struct log *log);
 
 /* Closes the log and renames its folder to <name>.<id>-delete. `retired` is the new path. 0 or
- * -errno. */
+ * -errno. The new name is not synced. If a power cut brings the old name back, the next start finds
+ * the folder again. A new log of the same name syncs the folder above it before its records
+ * count. */
 int log_retire(struct log *log, char retired[FS_PATH_MAX]) MUST_CHECK;
-/* Like log_retire(), but also deletes the folder. 0 or -errno. */
-int log_delete(struct log *log) MUST_CHECK;
 
 void log_configure(struct log *log, const struct log_config *config);
 /* A write, truncation or sync has failed permanently. The log refuses everything until it is opened

@@ -8,6 +8,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/rng.h"
 #include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_owner.h"
 #include "replication/log/log_purges.h"
@@ -26,6 +27,9 @@
 #define RETRY_MS     5000
 #define LOOK_MS      50
 #define COPIES_OWNER -2 /* node id of copies, which never lead */
+#define ROOM_LOOK_MS 1000
+#define OVERFLOWED_MS                                                                              \
+    60000 /* a quota does not show in the free space, so the next copy may fail too */
 
 struct move {
     int dir;                /* constant */
@@ -52,7 +56,7 @@ struct mover {
 enum progress {
     PROGRESS_NONE,    /* nothing, because it does not move */
     PROGRESS_MADE,    /* another turn */
-    PROGRESS_AWAITED, /* a pause, because copying failed or the disk is full */
+    PROGRESS_AWAITED, /* a pause, because copying failed or the copy has no room */
 };
 
 /* --- Requested moves --- */
@@ -89,8 +93,10 @@ enum error_code replicas_move(struct replicas *rs, struct uuid topic_id, int32_t
     }
     mutex_lock(&r->lock);
     enum error_code err = state_is_open(ENTRY(r)->state) ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
-    if (err == ERR_NONE)
+    if (err == ERR_NONE) {
         ENTRY(r)->wanted_dir = dir == ENTRY(r)->log_dir ? -1 : dir;
+        ENTRY(r)->room_look_ms = 0;
+    }
     mutex_unlock(&r->lock);
     replica_unref(r);
     if (rs->mover != NULL)
@@ -114,19 +120,10 @@ bool replica_find_copy(struct replica *r, struct replica_copy *copy)
     return e->wanted_dir >= 0;
 }
 
-void move_free(struct move *move, bool removed)
+void move_free(struct move *move)
 {
     if (move == NULL)
         return;
-    struct log *log = partition_take_log(move->copy);
-    int err = 0;
-    if (removed)
-        err = log_delete(log);
-    else
-        log_close(log);
-    if (err != 0 && err != -ENOENT) /* -ENOENT: moves_retire() has renamed the folder */
-        LOG_WARN("could not delete the copy of a replica", "topic=%s partition=%d error=\"%s\"",
-                 move->copy->topic, move->copy->index, strerror(-err));
     partition_free(move->copy);
     buffer_deinit(&move->piece);
     free(move);
@@ -149,8 +146,8 @@ int moves_retire(struct replica_entry *e)
 {
     char path[FS_PATH_MAX];
     int err = 0;
-    if (e->move != NULL) {
-        copy_folder(e, e->move->dir, path);
+    if (e->copy_dir >= 0) {
+        copy_folder(e, e->copy_dir, path);
         err = replica_retire_folder(e, path);
     }
     if (err == 0 && e->former_dir >= 0) {
@@ -425,8 +422,10 @@ static bool change_places(struct replica_entry *e, struct move *move)
             loan_end(e);
         }
         now = before != NULL ? e->base.partition->log : NULL;
-        if (before != NULL)
+        if (before != NULL) {
             e->move = NULL;
+            e->copy_dir = -1;
+        }
         mutex_unlock(&e->base.lock);
     }
     if (before == NULL) {
@@ -441,7 +440,7 @@ static bool change_places(struct replica_entry *e, struct move *move)
         LOG_INFO("moved a replica to another log folder", "topic=%s partition=%d to=%s ms=%" PRId64,
                  e->topic, e->base.index, e->owner->dirs[move->dir].path,
                  clock_monotonic_ms() - move->started_ms);
-    move_free(move, false);
+    move_free(move);
     return true;
 }
 
@@ -452,7 +451,7 @@ struct turn {
     int wanted_dir;
     bool online;
     struct partition_config config;
-    int64_t cleaned_offset;
+    int64_t cleaned_offset, bytes;
 };
 
 static struct turn turn_of(struct replica_entry *e)
@@ -471,18 +470,19 @@ static struct turn turn_of(struct replica_entry *e)
     if (p != NULL) {
         turn.config = p->config;
         turn.cleaned_offset = log_cleaned_offset(p->log);
+        turn.bytes = log_size_bytes(p->log);
     }
     mutex_unlock(&e->base.lock);
     return turn;
 }
 
 /* Returns false if the replica was removed meanwhile. It must not get a new copy then. */
-static bool move_set(struct replica_entry *e, struct move *move)
+static bool move_set(struct replica_entry *e, struct move *move, int dir)
 {
     mutex_lock(&e->base.lock);
-    bool may = !state_is_removed(e->state) || move == NULL;
-    if (may)
-        e->move = move;
+    bool may = !state_is_removed(e->state);
+    e->move = may ? move : NULL;
+    e->copy_dir = dir;
     mutex_unlock(&e->base.lock);
     return may;
 }
@@ -496,19 +496,49 @@ static void note_copied(struct replica_entry *e, struct move *move)
     mutex_unlock(&e->base.lock);
 }
 
+/* The folder loses its name first, so that no start goes on with half a copy. */
+static void copy_delete(struct replica_entry *e, struct move *move, int dir)
+{
+    const struct fs *fs = e->owner->dirs[dir].fs;
+    char path[FS_PATH_MAX], retired[FS_PATH_MAX];
+    (void)move_set(e, NULL, -1);
+    move_free(move);
+    copy_folder(e, dir, path);
+    partition_folder_name(path, rng_system_uuid(), "-delete", retired);
+    int err = fs->rename(fs->arg, path, retired);
+    if (err == 0)
+        err = partition_folder_remove(fs, retired);
+    if (err != 0 && err != -ENOENT) /* -ENOENT: moves_retire() has renamed the folder */
+        LOG_WARN("could not delete the copy of a replica", "topic=%s partition=%d error=\"%s\"",
+                 e->topic, e->base.index, strerror(-err));
+}
+
+/* The replicas on a disk need its room. So a copy that does not fit is deleted, and its move
+ * waits. */
+static enum progress await_room(struct replica_entry *e, int dir, int64_t wait_ms)
+{
+    if (e->room_look_ms == 0)
+        LOG_WARN("a replica's move to another log folder waits for room",
+                 "topic=%s partition=%d to=%s", e->topic, e->base.index, e->owner->dirs[dir].path);
+    if (e->copy_dir >= 0)
+        copy_delete(e, e->move, dir);
+    e->room_look_ms = clock_monotonic_ms() + wait_ms;
+    return PROGRESS_AWAITED;
+}
+
 /* Handles an error. The copy is continued later, or begun again if its log failed. */
 static enum progress could_not(struct replica_entry *e, struct move *move, int err)
 {
+    if (err == -ENOSPC)
+        return await_room(e, move->dir, OVERFLOWED_MS);
     LOG_WARN("could not copy a replica to another log folder",
              "topic=%s partition=%d to=%s error=\"%s\" next=\"tried again\"", e->topic,
              e->base.index, e->owner->dirs[move->dir].path, strerror(-err));
     move->retry_ms = clock_monotonic_ms() + RETRY_MS;
-    if (err == -ENOSPC) {
-        reserve_give(e->owner, move->dir);
-    } else if (log_is_failed(move->copy->log)) {
+    if (log_is_failed(move->copy->log)) {
         dirs_suspect(e->owner, move->dir, err);
-        (void)move_set(e, NULL);
-        move_free(move, false);
+        (void)move_set(e, NULL, move->dir);
+        move_free(move);
     }
     return PROGRESS_AWAITED;
 }
@@ -544,29 +574,39 @@ static void give_up(struct replica_entry *e, int dir)
     mutex_unlock(&e->base.lock);
 }
 
+/* A copy that has begun goes on until the disk is full. If its free space is unknown, it is
+ * tried. */
+static bool has_room(const struct replica_entry *e, const struct turn *t)
+{
+    const struct log_dir *dir = &e->owner->dirs[t->wanted_dir];
+    int64_t free_bytes = e->copy_dir < 0 ? dir->fs->free_bytes(dir->fs->arg, dir->path) : -1;
+    return !atomic_load(&dir->full) && (free_bytes < 0 || free_bytes >= t->bytes);
+}
+
 static enum progress turn(struct mover *m, struct replica_entry *e)
 {
     struct turn t = turn_of(e);
-    struct move *move = e->move; /* only this thread sets it */
-    if (move != NULL && move->dir != t.wanted_dir) {
-        (void)move_set(e, NULL);
-        move_free(move, true);
-        move = NULL;
-    }
+    if (e->copy_dir >= 0 && e->copy_dir != t.wanted_dir)
+        copy_delete(e, e->move, e->copy_dir);
     if (t.wanted_dir < 0)
         return PROGRESS_NONE;
-    if (!t.online || atomic_load(&e->owner->dirs[t.wanted_dir].full))
+    /* The copy of an offline replica may have the only records that are left. */
+    if (!t.online || clock_monotonic_ms() < e->room_look_ms)
         return PROGRESS_AWAITED;
+    if (!has_room(e, &t))
+        return await_room(e, t.wanted_dir, ROOM_LOOK_MS);
+    e->room_look_ms = 0;
+    struct move *move = e->move;
     if (move == NULL) {
         move = move_begin(e, t.wanted_dir, &t.config, t.cleaned_offset);
-        if (!move_set(e, move)) {
-            move_free(move, true);
+        if (!move_set(e, move, t.wanted_dir)) {
+            copy_delete(e, move, t.wanted_dir);
             return PROGRESS_NONE;
         }
     }
     if (move == NULL) {
         give_up(e, t.wanted_dir);
-        return PROGRESS_NONE;
+        return PROGRESS_MADE; /* the next turn deletes what there is of the copy */
     }
     return move->retry_ms <= clock_monotonic_ms() ? copy_on(m, e, move) : PROGRESS_AWAITED;
 }
@@ -577,7 +617,7 @@ static void consider(void *arg, struct replica *r)
 {
     struct replica_keys *moving = arg;
     mutex_lock(&r->lock);
-    bool is = ENTRY(r)->wanted_dir >= 0 || ENTRY(r)->move != NULL;
+    bool is = ENTRY(r)->wanted_dir >= 0 || ENTRY(r)->copy_dir >= 0;
     mutex_unlock(&r->lock);
     if (is)
         vec_push(&moving->keys, replica_key(r->topic_id, r->index));

@@ -12,7 +12,7 @@
  *
  * One thread does this, and sleeps while nothing moves. It copies a little of each replica in turn.
  * A replica is not compacted while it moves. If it is removed meanwhile, the folder of its copy is
- * renamed and deleted as well.
+ * renamed and deleted as well. A copy begins when it fits, and is deleted if the disk becomes full.
  */
 #pragma once
 
@@ -31,9 +31,8 @@ void mover_stop(struct mover *m);
  * none. */
 int moves_take_wanted_dir(struct replicas *rs, struct uuid topic_id, int32_t index);
 
-/* Frees a copy because its replica is closed. If the replica was `removed`, the copy's folder is
- * deleted. `move` may be NULL. */
-void move_free(struct move *move, bool removed);
+/* Closes a copy, and leaves its folder. `move` may be NULL. */
+void move_free(struct move *move);
 /* Calls replica_retire_folder() for what a removed replica has in other log folders because of
  * moves. The replica's lock is held. 0 or -errno. */
 int moves_retire(struct replica_entry *e) MUST_CHECK;

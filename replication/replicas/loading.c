@@ -412,7 +412,7 @@ static void future_resume(struct loading *l, int dir, const char *name, bool all
     struct replica_entry *e = future_owner(l, path);
     bool moves = e != NULL && e->log_dir != dir && e->wanted_dir < 0;
     if (moves)
-        e->wanted_dir = dir;
+        e->wanted_dir = e->copy_dir = dir;
     int err = 0;
     if (!moves && all_there)
         err = e != NULL ? partition_folder_remove(rs->fs, path) : future_set_aside(rs->fs, path);

@@ -34,7 +34,7 @@ struct replica_entry *replica_entry_new(struct replicas *rs, int log_dir, struct
     struct replica_entry *e = mem_zalloc(sizeof(*e));
     e->owner = rs;
     atomic_init(&e->log_dir, log_dir);
-    e->wanted_dir = e->former_dir = -1;
+    e->wanted_dir = e->copy_dir = e->former_dir = -1;
     e->flushed_ms = clock_monotonic_ms();
     e->topic = slice_to_text(topic);
     mutex_init_brief(&e->base.lock);
@@ -138,7 +138,7 @@ static void entry_free(struct replica_entry *e)
     partition_free(e->base.partition);
     partition_free(e->left);
     replica_drop_unsynced(e);
-    move_free(e->move, false);
+    move_free(e->move);
     FOR_EACH (folder, e->folders.items, (ptrdiff_t)e->folders.count)
         remover_add(e->owner, *folder);
     vec_deinit(&e->folders);

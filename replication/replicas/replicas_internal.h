@@ -81,8 +81,11 @@ struct replica_entry {
     bool brought;        /* constant: somebody put its folder here after a clean stop */
     bool kept_aside;     /* on removal, its folder is kept as *-stray */
     enum { SHELF_NONE, SHELF_GOING, SHELF_THERE } shelved; /* its folder: shelf.h */
-    int wanted_dir;    /* the log folder to which it shall move; -1: none */
-    struct move *move; /* its copy in another log folder; NULL: none. Only the mover writes it */
+    int wanted_dir; /* the log folder to which it shall move; -1: none */
+    /* Only the mover writes these two, once the replica is loaded. */
+    int copy_dir;                 /* the log folder that has its copy; -1: none */
+    struct move *move;            /* that copy, while it is open */
+    _Atomic int64_t room_look_ms; /* when the mover looks for room again; 0: it does not wait */
     /* The log folder that it has left, where its old folder still has its name; -1: none. */
     int former_dir;
     int64_t tier_loads; /* how many of its loads from the store have ended */

@@ -18,6 +18,7 @@
 #include "proto/base/rng.h"
 #include "proto/validate.h"
 #include "replication/log/cleanup/compact.h"
+#include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_internal.h"
 #include "replication/replicas/replicas.h"
 
@@ -26,6 +27,12 @@
 #define LOOKUPS       20000
 #define KEYS          100000
 #define SEGMENT_BYTES (4 * MIB)
+
+static void log_remove(struct log *log)
+{
+    char retired[FS_PATH_MAX];
+    CHECK(log_retire(log, retired) == 0 && partition_folder_remove(&fs_real, retired) == 0);
+}
 
 static const struct uuid topic_id = {{1}};
 
@@ -179,7 +186,7 @@ static void look_up(const char *folder, int segments)
                                  &time_ms, &epoch) == ERR_NONE);
     }
     printf("time_us_%d %.2f\n", segments, (cpu_seconds() - began) * 1e6 / LOOKUPS);
-    CHECK(log_delete(log) == 0);
+    log_remove(log);
 }
 
 /* --- Compaction --- */
@@ -206,7 +213,7 @@ static void measure_compaction(const char *folder, int mib)
     compaction_end(c, log, &stats);
     printf("compact_mb_s %.0f\ncompact_cpu_mb_s %.0f\n", mib * 1.048576 / seconds_since(started_us),
            mib * 1.048576 / (cpu_seconds() - cpu));
-    CHECK(log_delete(log) == 0);
+    log_remove(log);
 }
 
 int main(int argc, char **argv)

@@ -54,5 +54,5 @@ int partition_folder_set_aside(const struct fs *fs, const char *dir, struct uuid
  * removes it afterwards. `aside` is set as above. It is not synced: if a power cut brings the old
  * name back, the next start renames it again. 0 or -errno. */
 int partition_folder_keep(const struct fs *fs, const char *dir, char aside[FS_PATH_MAX]) MUST_CHECK;
-/* Deletes a folder and its files, for example one that log_delete() left. 0 or -errno. */
+/* Deletes a folder and its files, for example one that log_retire() left. 0 or -errno. */
 int partition_folder_remove(const struct fs *fs, const char *dir) MUST_CHECK;

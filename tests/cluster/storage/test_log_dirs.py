@@ -1,8 +1,9 @@
 """Replicas move between the log folders of their nodes."""
+import json
 import random
 import time
 
-from commands import set_broker
+from commands import run_at, set_broker
 from load import Load, read_messages
 from millrace_cluster import until
 from raw import api
@@ -108,6 +109,10 @@ def test_c60_cordoned_folders_take_nothing_new(make_cluster):
     (data,) = {folder for folders in found(cluster, 1, first).values() for folder in folders}
     assert data.endswith("/data")
     set_broker(cluster.bootstrap(), 1, "cordoned.log.dirs", data)  # overrides the file's value
+    plan = cluster.dir / "plan.json"
+    plan.write_text(json.dumps({"partitions": [
+        {"topic": first, "partition": 0, "replicas": [1], "log_dirs": [data]}]}))
+    assert "cordoned" in run_at(cluster.bootstrap(), "move", "start", "--plan", plan, "-y").stderr
     then = cluster.create_topic("then", PARTITIONS, 1)
     assert all(f[0].endswith("/second") for f in found(cluster, 1, then).values())
     set_broker(cluster.bootstrap(), 1, "cordoned.log.dirs", "*")

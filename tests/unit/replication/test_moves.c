@@ -6,6 +6,7 @@
 #include "replication/log/files/partition_metadata.h"
 #include "replication/replicas/disk_moves.h"
 #include "replication/replicas/replicas_internal.h"
+#include "tests/unit/await.h"
 
 #define RECORDS 200
 
@@ -231,6 +232,69 @@ REPLICAS_TEST(one_that_is_called_back_stays)
     replica_unref(r);
     replicas_close(rs);
     empty_folders();
+}
+
+static atomic_int copy_refused;
+
+static int write_unless_copy(void *arg, struct fs_file file, const struct iovec *parts, int count,
+                             int64_t position)
+{
+    char link[64], path[FS_PATH_MAX] = "";
+    snprintf(link, sizeof(link), "/proc/self/fd/%d", file.fd);
+    bool is_copy = readlink(link, path, sizeof(path) - 1) > 0 && strstr(path, "-future/") != NULL &&
+                   strstr(path, ".log") != NULL;
+    copy_refused |= is_copy;
+    return is_copy ? -ENOSPC : fs_real.write(arg, file, parts, count, position);
+}
+
+REPLICAS_TEST(a_copy_that_does_not_fit_is_deleted)
+{
+    gate.fs.write = write_unless_copy;
+    struct replicas *rs = start_on_two();
+    struct replica *r = lead_with(rs, 1 << 20, 1);
+    produce_durably(rs, r);
+    int home = replica_dir(r);
+    assert_int_equal(replicas_move(rs, topic_t, 0, 1 - home), ERR_NONE);
+    AWAIT(copy_refused);
+    await_folders(home == 0, home == 1);
+    check_records(r, produce_durably(rs, r));
+    replica_unref(r);
+    replicas_close(rs);
+    empty_folders();
+}
+
+/* After a start, the copy is opened only when its replica has a role. */
+REPLICAS_TEST(a_copy_from_before_the_start_goes_when_its_move_ends)
+{
+    enum { CALLED_BACK, DISK_FULL, REMOVED, CASES };
+    for (int why = 0; why < CASES; why++) {
+        char path[200], copy[FS_PATH_MAX];
+        struct log_config config = log_config_default();
+        struct log *log;
+        struct replicas *rs = start_on_two();
+        struct replica *r = lead_with(rs, 1 << 20, 1);
+        produce_durably(rs, r);
+        int home = replica_dir(r);
+        replica_unref(r);
+        replicas_close(rs);
+        snprintf(path, sizeof(path), "%s/t-0", folders[1 - home]);
+        partition_folder_name(path, topic_t, "-future", copy);
+        assert_int_equal(log_open(copy, &fs_real, &config, topic_t, false, 0, 0, &log), ERR_NONE);
+        log_close(log);
+
+        rs = start_on_two();
+        if (why == CALLED_BACK)
+            assert_int_equal(replicas_move(rs, topic_t, 0, home), ERR_NONE);
+        if (why == REMOVED)
+            replicas_remove(rs, topic_t, 0);
+        if (why == DISK_FULL) {
+            atomic_store(&rs->dirs[1 - home].full, true);
+            replica_unref(lead_with(rs, 1 << 20, 2));
+        }
+        await_folders(home == 0 && why != REMOVED, home == 1 && why != REMOVED);
+        replicas_close(rs);
+        empty_folders();
+    }
 }
 
 /* The disk stalls while a copy is synced. Meanwhile the replica is removed, assigned again, and

@@ -19,6 +19,14 @@
 #define FILES_MAX 256
 #define OPEN_MAX  3 /* so few that files are closed and reopened all the time */
 
+static inline int log_delete(struct log *log)
+{
+    const struct fs *fs = log->fs;
+    char retired[FS_PATH_MAX];
+    int err = log_retire(log, retired);
+    return err != 0 ? err : partition_folder_remove(fs, retired);
+}
+
 struct fault_file {
     char path[512];
     int64_t size_synced;

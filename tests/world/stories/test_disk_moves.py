@@ -1,0 +1,72 @@
+"""A move between two disks of a node, when the new one is too small."""
+import json
+import time
+
+import pytest
+from commands import run_at
+from millrace_cluster import until
+
+MIB = 1 << 20
+
+
+@pytest.fixture
+def cluster(make_cluster):
+    """orders-0 has 10 MB on the first disk."""
+    cluster = make_cluster(0)
+    cluster.disks = 2
+    cluster.up(1)
+    cluster.create_on("orders", [1], min_insync_replicas="1")
+    for _ in range(20):
+        cluster.write("orders", [bytes(500_000)])
+    assert (cluster.data(1, 0) / "orders-0").exists()
+    return cluster
+
+
+def leave_room(cluster, room_bytes):
+    used = sum(file.stat().st_blocks * 512 for file in cluster.data(1, 1).rglob("*"))
+    cluster.disk(1, 1).capacity_bytes = used + room_bytes
+
+
+def move(cluster, *words, disks=None):
+    plan = cluster.dir / "plan.json"
+    plan.write_text(json.dumps({"partitions": [
+        {"topic": topic, "partition": 0, "replicas": [1], "log_dirs": [str(cluster.data(1, disk))]}
+        for topic, disk in (disks or {"orders": 1}).items()]}))
+    return run_at(cluster.bootstrap(), "move", "start", "--plan", plan, "--yes", *words)
+
+
+def test_a_plan_that_does_not_fit_is_refused(cluster):
+    leave_room(cluster, 6 * MIB)
+    refused = move(cluster)
+    assert refused.returncode == 1 and "has no room" in refused.stderr
+    leave_room(cluster, 12 * MIB)
+    started = move(cluster, "--throttle", 1000)
+    assert started.returncode == 0 and str(cluster.data(1, 1)) in started.stdout
+    assert "--throttle has no effect on moves between the disks" in started.stderr
+    until((cluster.data(1, 1) / "orders-0").exists)
+
+
+def test_a_copy_that_fills_its_disk_gives_the_room_back_and_waits_for_more(cluster):
+    cluster.disk(1, 1).bytes_per_s = 2_000_000
+    assert move(cluster).returncode == 0
+    until(lambda: list(cluster.data(1, 1).glob("orders-*")), what="the copy")
+    leave_room(cluster, 3 * MIB)
+    until(lambda: "waits for room" in cluster.log(1), 30, "the full disk")
+    time.sleep(90)
+    assert not list(cluster.data(1, 1).glob("orders-*"))
+    assert cluster.log(1).count("moving a replica to another log folder") == 1
+    cluster.write("orders", [b"it goes on"])
+    assert run_at(cluster.bootstrap(), "doctor").returncode == 0
+    leave_room(cluster, 12 * MIB)
+    until((cluster.data(1, 1) / "orders-0").exists, 30)
+
+
+def test_two_replicas_change_places_if_one_of_them_fits(cluster):
+    cluster.create_on("other", [1], min_insync_replicas="1")
+    for _ in range(20):
+        cluster.write("other", [bytes(500_000)])
+    assert (cluster.data(1, 1) / "other-0").exists()
+    leave_room(cluster, 6 * MIB)
+    assert move(cluster, disks={"orders": 1, "other": 0}).returncode == 0
+    until((cluster.data(1, 1) / "orders-0").exists, 10)
+    assert (cluster.data(1, 0) / "other-0").exists()
