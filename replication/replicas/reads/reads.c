@@ -8,11 +8,13 @@
 
 /* --- Requests of clients and followers --- */
 
-static enum error_code check_role(const struct partition *p, int32_t current_leader_epoch,
-                                  bool any_role)
+static enum error_code check_role(struct replica *r, int32_t current_leader_epoch, bool any_role)
+    HOLDS(r->lock)
 {
+    const struct partition *p = r->partition;
     if (p == NULL)
-        return ERR_KAFKA_STORAGE_ERROR;
+        return state_is_removed(ENTRY(r)->state) ? ERR_NOT_LEADER_OR_FOLLOWER
+                                                 : ERR_KAFKA_STORAGE_ERROR;
     return any_role ? partition_check_readable(p, current_leader_epoch)
                     : partition_check_leader(p, current_leader_epoch);
 }
@@ -39,7 +41,7 @@ static enum error_code read_locked(struct replica *r, const struct replica_read 
                                    struct partition_read *out, int32_t *better) HOLDS(r->lock)
 {
     struct partition *p = r->partition;
-    enum error_code err = check_role(p, in->current_leader_epoch, in->any_role);
+    enum error_code err = check_role(r, in->current_leader_epoch, in->any_role);
     if (err != ERR_NONE)
         return err;
     /* No request can wait for a failing replica, so a Fetch that finds nothing would spin. */
@@ -81,7 +83,7 @@ enum error_code replica_list_offset(struct replica *r, int32_t current_leader_ep
 {
     *out = (struct replica_offset){.offset = -1, .timestamp = -1, .leader_epoch = -1};
     mutex_lock(&r->lock);
-    enum error_code err = check_role(r->partition, current_leader_epoch, false);
+    enum error_code err = check_role(r, current_leader_epoch, false);
     bool by_time = timestamp >= 0 || timestamp == -3;
     if (err == ERR_NONE && by_time && log_is_doubted(partition_log(r->partition)))
         err = ERR_KAFKA_STORAGE_ERROR;
@@ -100,7 +102,7 @@ int64_t replica_time_at(struct replica *r, int64_t offset)
 {
     int64_t time = -1;
     mutex_lock(&r->lock);
-    if (check_role(r->partition, -1, false) == ERR_NONE)
+    if (check_role(r, -1, false) == ERR_NONE)
         time = tier_time_at(ENTRY(r)->owner->tier, r->partition, offset);
     mutex_unlock(&r->lock);
     return time;
@@ -111,7 +113,7 @@ int64_t replica_waiting_since(struct replica *r, int64_t offset)
     int64_t time = -1;
     mutex_lock(&r->lock);
     struct partition *p = r->partition;
-    if (check_role(p, -1, false) == ERR_NONE)
+    if (check_role(r, -1, false) == ERR_NONE)
         time = MAX(offset, partition_start_offset(p)) < log_start_offset(partition_log(p))
                    ? tier_time_at(ENTRY(r)->owner->tier, p, offset)
                    : log_waiting_since(partition_log(p), offset, partition_high_watermark(p));
@@ -123,7 +125,7 @@ enum error_code replica_epoch_end(struct replica *r, int32_t current_leader_epoc
                                   int32_t *epoch, int64_t *end_offset)
 {
     mutex_lock(&r->lock);
-    enum error_code err = check_role(r->partition, current_leader_epoch, false);
+    enum error_code err = check_role(r, current_leader_epoch, false);
     if (err == ERR_NONE)
         err = tier_end_of_epoch(r->partition, asked, epoch, end_offset);
     mutex_unlock(&r->lock);

@@ -1,5 +1,7 @@
 #include "replicas_fixture.h"
+
 #include "replication/replicas/purges.h"
+#include "replication/replicas/reads/reads.h"
 #include "replication/replicas/strays.h"
 #include "tests/unit/await.h"
 
@@ -95,6 +97,20 @@ REPLICAS_TEST(a_removed_waiter_is_not_woken)
     waiter_remove(&w.w);
     produce(rs, r);
     assert_false(is_woken(&w));
+    replica_unref(r);
+    replicas_close(rs);
+}
+
+/* A Fetch that has waited still has its reference. */
+REPLICAS_TEST(the_read_of_a_removed_replica_blames_no_disk)
+{
+    struct replicas *rs = replicas_start();
+    struct replica *r = lead(rs, 1);
+    struct replica_read in = {.current_leader_epoch = -1, .last_fetched_epoch = -1};
+    struct partition_read read;
+    int32_t better;
+    replicas_remove(rs, topic_t, 0);
+    assert_int_equal(replica_read(r, &in, &read, &better), ERR_NOT_LEADER_OR_FOLLOWER);
     replica_unref(r);
     replicas_close(rs);
 }
