@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "proto/base/clock.h"
+#include "proto/base/ids.h"
 #include "proto/base/rng.h"
 
 #define ASK_MS               5000
@@ -102,7 +103,7 @@ static struct offset_commit_request commit_request(struct member *m)
     int32_t count = (int32_t)m->reader->parts.count;
     in.topics = offset_commit_topic_array(&c->arena, count);
     FOR_EACH (part, m->reader->parts.items, count) {
-        if (part->position == part->committed)
+        if (part->position == part->committed || part->is_former)
             continue;
         if (topic == NULL || !slice_equal(topic->name, part->topic)) {
             topic = &in.topics[in.topics_count++];
@@ -138,7 +139,7 @@ static int16_t commit(struct member *m)
 }
 
 /* Finds where to begin in one partition: at the committed offset, or where the user wants. */
-static int begin(struct member *m, struct slice topic, int32_t partition)
+static int begin(struct member *m, struct slice topic, struct uuid topic_id, int32_t partition)
 {
     struct cluster *c = m->cluster;
     struct offset_fetch_group_topic wanted = {
@@ -177,24 +178,25 @@ static int begin(struct member *m, struct slice topic, int32_t partition)
     if (!stored)
         status = offsets_resolve(c, &place, 1, m->without, m->reader->isolation);
     reader_add(m->reader, topic, partition, place.offset);
-    FOR_EACH (part, m->reader->parts.items, m->reader->parts.count)
-        if (!stored && m->commits == COMMIT_ALL && part->partition == partition &&
-            slice_equal(part->topic, topic))
+    FOR_EACH (part, m->reader->parts.items, m->reader->parts.count) {
+        if (part->partition != partition || !slice_equal(part->topic, topic))
+            continue;
+        part->topic_id = topic_id;
+        if (!stored && m->commits == COMMIT_ALL)
             part->committed = -1;
+    }
     return status;
 }
 
 /* --- partitions --- */
 
-static bool is_assigned(const struct member *m, const struct consumer_group_heartbeat_assignment *a,
+static bool is_assigned(const struct consumer_group_heartbeat_assignment *a,
                         const struct reader_part *part)
 {
     FOR_EACH (topic, a->topic_partitions, a->topic_partitions_count)
-        for (int32_t i = 0; i < m->topics_count; i++)
-            if (uuid_equal(topic->topic_id, m->ids[i]) && slice_equal(part->topic, m->topics[i]))
-                FOR_EACH (partition, topic->partitions, topic->partitions_count)
-                    if (*partition == part->partition)
-                        return true;
+        if (uuid_equal(topic->topic_id, part->topic_id) &&
+            ids_contain(topic->partitions, topic->partitions_count, part->partition))
+            return true;
     return false;
 }
 
@@ -213,11 +215,11 @@ static int assignment_take(struct member *m, const struct consumer_group_heartbe
     int status = STATUS_DONE;
     bool all_stay = true;
     FOR_EACH (part, r->parts.items, r->parts.count)
-        all_stay = all_stay && is_assigned(m, a, part);
+        all_stay = all_stay && is_assigned(a, part);
     if (!all_stay)
         commit(m); /* if that fails, the next member reads some records again */
     for (size_t i = r->parts.count; i > 0; i--)
-        if (!is_assigned(m, a, &r->parts.items[i - 1]))
+        if (!is_assigned(a, &r->parts.items[i - 1]))
             vec_remove(&r->parts, i - 1);
     for (int32_t i = 0; i < m->topics_count; i++)
         FOR_EACH (topic, a->topic_partitions, a->topic_partitions_count) {
@@ -225,7 +227,7 @@ static int assignment_take(struct member *m, const struct consumer_group_heartbe
                 continue;
             FOR_EACH (partition, topic->partitions, topic->partitions_count)
                 if (status == STATUS_DONE && !is_read(m, m->topics[i], *partition))
-                    status = begin(m, m->topics[i], *partition);
+                    status = begin(m, m->topics[i], m->ids[i], *partition);
         }
     m->beat_ms = 0; /* the coordinator waits for the acknowledgment */
     return status;
@@ -269,6 +271,25 @@ static void rejoin(struct member *m)
     m->beat_ms = 0;
 }
 
+static bool knows_all(const struct member *m, const struct consumer_group_heartbeat_assignment *a)
+{
+    int32_t known = 0;
+    FOR_EACH (topic, a->topic_partitions, a->topic_partitions_count)
+        FOR_EACH (id, m->ids, m->topics_count)
+            known += uuid_equal(topic->topic_id, *id);
+    return known >= a->topic_partitions_count;
+}
+
+/* A topic was created anew. Connecting reads its id, and joining brings the assignment again. */
+static int ids_renew(struct member *m)
+{
+    commit(m);
+    member_disconnect(m);
+    rejoin(m);
+    m->beat_ms = clock_monotonic_ms() + AGAIN_MS;
+    return STATUS_DONE;
+}
+
 int member_beat_failed(struct member *m, int16_t error, struct slice message)
 {
     int64_t now_ms = clock_monotonic_ms();
@@ -305,7 +326,9 @@ static int beat(struct member *m)
     m->lost_ms = 0;
     m->epoch = out.member_epoch;
     m->beat_ms = clock_monotonic_ms() + out.heartbeat_interval_ms;
-    return out.assignment != NULL ? assignment_take(m, out.assignment) : STATUS_DONE;
+    if (out.assignment == NULL)
+        return STATUS_DONE;
+    return knows_all(m, out.assignment) ? assignment_take(m, out.assignment) : ids_renew(m);
 }
 
 int member_turn(struct member *m)

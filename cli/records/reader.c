@@ -97,8 +97,11 @@ static int leaders_take(struct reader *r, const struct metadata_response *m)
                                SLICE_ARG(topic->name));
         FOR_EACH (p, topic->partitions, topic->partitions_count) {
             struct reader_part *part = find(r, topic->name, p->partition_index);
-            if (part != NULL)
-                part->leader = p->leader_id;
+            if (part == NULL)
+                continue;
+            part->is_former =
+                !uuid_is_zero(part->topic_id) && !uuid_equal(part->topic_id, topic->topic_id);
+            part->leader = part->is_former ? -1 : p->leader_id;
         }
     }
     FOR_EACH (part, r->parts.items, r->parts.count)

@@ -19,6 +19,8 @@ struct reader_part {
     bool lost;         /* the position is not in the partition any more */
     bool unreadable;   /* the user was told that the broker cannot read it */
     bool done;
+    struct uuid topic_id; /* zero: any topic of that name is read */
+    bool is_former;       /* another topic has the name now, so the position means nothing there */
 };
 
 /* Called for each record. Returns false to stop reading after this record. */

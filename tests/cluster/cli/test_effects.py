@@ -123,6 +123,23 @@ def test_a_new_group_begins_at_the_given_offset(run):
     assert run("consume orders -g late -o 1 -e").stdout == "b\nc\n"
 
 
+def test_a_member_goes_on_in_a_topic_that_is_created_anew(run, shared_nodes):
+    run("topic create reborn -p 1 -r 1")
+    run("produce reborn", "a\nb\n")
+    words = ["consume", "reborn", "-g", "reborn", "-o", "beginning", "-c", "5"]
+    with subprocess.Popen([BINARY, *words, "-b", shared_nodes.address(1)], text=True,
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE) as member:
+        try:
+            assert member.stdout.read(4) == "a\nb\n"
+            run("topic delete reborn --yes")
+            run("topic create reborn -p 1 -r 1")
+            run("produce reborn", "x\ny\nz\n")
+            printed, said = member.communicate(timeout=30 * SLOWER)
+        finally:
+            member.kill()
+    assert printed == "x\ny\nz\n" and "its disk" not in said
+
+
 def test_files_are_checked_and_counted(run):
     run("topic create files -p 1")
     run("produce files FILE FILE.missing", "first", status=2)
