@@ -29,6 +29,7 @@ struct redrive {
     VEC(struct redrive_letter) letters;
     struct arena names;         /* and copies */
     struct map topics, records; /* that the letters are about */
+    struct map by_id;           /* of struct slice: an undeleted topic may have another name */
     struct redriver driver;
     int produce_status;
 };
@@ -97,6 +98,16 @@ static struct slice bytes_keep(struct redrive *r, struct slice bytes)
                                                               : arena_copy(&r->names, bytes);
 }
 
+static int names_read(struct redrive *r)
+{
+    struct metadata_response m;
+    int status = cluster_metadata(r->c, NULL, -1, &m);
+    FOR_EACH (topic, m.topics, status == STATUS_DONE ? m.topics_count : 0)
+        if (!uuid_is_zero(topic->topic_id))
+            map_put(&r->by_id, MAP_KEY(topic->topic_id), &topic->name);
+    return status;
+}
+
 static bool letter_take(void *arg, const struct shown *record)
 {
     struct redrive *r = arg;
@@ -104,6 +115,9 @@ static bool letter_take(void *arg, const struct shown *record)
                                .timestamp_ms = record->timestamp};
     if (!letter_source_read(record->headers, &l.source) || !slice_equal(l.source.group, r->group))
         return true;
+    const struct slice *name_now = map_find(&r->by_id, MAP_KEY(l.source.topic_id));
+    if (name_now != NULL)
+        l.source.topic = *name_now;
     const uint8_t *name = map_find(&r->topics, l.source.topic);
     if (name == NULL) {
         name = arena_copy(&r->names, l.source.topic).data;
@@ -331,7 +345,7 @@ static int gone_tell(const struct redrive *r)
     int status =
         say(STATUS_REFUSED,
             "%lld records were left out: they are deleted, or the group has no offsets for "
-            "their topic. Their letters stay in " SLICE_FMT,
+            "their topic. Their letters stay in " SLICE_FMT ", and --from reads them again",
             (long long)r->driver.gone, SLICE_ARG(r->topic));
     if (r->driver.copyable == 0)
         return status;
@@ -362,6 +376,8 @@ static int redrive(struct redrive *r, const struct args *a)
         status = topic_find(r);
     if (status == STATUS_DONE)
         status = places_find(r, arg(a, "from"));
+    if (status == STATUS_DONE)
+        status = names_read(r);
     if (status == STATUS_DONE)
         status = letters_read(r);
     if (status != STATUS_DONE)
@@ -398,6 +414,7 @@ int run_queue_redrive(struct cluster *c, const struct args *a)
     vec_deinit(&r.letters);
     map_deinit(&r.topics);
     map_deinit(&r.records);
+    map_deinit(&r.by_id);
     arena_deinit(&r.names);
     return status;
 }

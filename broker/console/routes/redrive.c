@@ -15,7 +15,9 @@
 
 static struct spot spot_of(const struct call *c, const struct letter_source *source)
 {
-    return (struct spot){.topic = image_find_topic(c->img, source->topic),
+    /* An undeleted topic may have another name. */
+    const struct image_topic *same = image_find_topic_by_id(c->img, source->topic_id);
+    return (struct spot){.topic = same != NULL ? same : image_find_topic(c->img, source->topic),
                          .index = source->partition};
 }
 

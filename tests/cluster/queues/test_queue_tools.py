@@ -230,3 +230,19 @@ def test_a_letter_redrives_nothing_in_a_later_topic_of_the_same_name(shared):
     done = Api(shared).do("POST", "topics/dlq.reborn/redrive", group="reborn",
                           **{"from": "oldest"})
     assert (done["redriven"], done["gone"]) == (1, 2)
+
+
+def test_a_letter_follows_its_topic_to_another_name(shared):
+    shared.create_topic("dlq.named", errors_deadletterqueue_group_enable="true")
+    queue = Queue(shared, "named", errors_deadletterqueue_topic_name="dlq.named")
+    queue.produce(2)
+    with queue.member() as member:
+        member.answer(member.take(), REJECT)
+    until(lambda: described(queue)["lag"] == 0, what="the letters")
+    run(shared, "topic", "delete", queue.topic, "--yes")
+    run(shared, "topic", "undelete", queue.topic, "--as", "renamed")
+    run(shared, "topic", "create", queue.topic)
+    assert "redrove 1 records" in run(shared, "queue", "redrive", "named", "--yes", "--count", 1)
+    done = Api(shared).do("POST", "topics/dlq.named/redrive", group="named")
+    assert (done["redriven"], done["gone"]) == (1, 0)
+    assert run(shared, "queue", "consume", "named", "renamed", "-c", 2, "-f", "%o\\n") == "0\n1\n"
