@@ -2,6 +2,7 @@
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/request.h"
 #include "broker/core/requests/submissions.h"
+#include "coord/image/demotion.h"
 #include "coord/metadata/command.h"
 #include "coord/quorum/quorum.h"
 #include "proto/base/vec.h"
@@ -15,6 +16,17 @@ struct electing {
     struct slice **messages;
     int32_t count;
 };
+
+/* A demoted replica may be in sync, so nothing else would show why it cannot lead. */
+static struct slice demotion_text(struct request *req, const struct command_partition *named)
+{
+    const struct image_topic *t = image_find_topic(req->image, named->topic);
+    const struct image_partition *p = t != NULL ? image_find_partition(t, named->partition) : NULL;
+    if (p == NULL ||
+        demotion_of(req->image, t->id, named->partition, p->replicas[0]) == DEMOTION_NONE)
+        return SLICE("");
+    return arena_printf(&req->arena, ": broker %d is demoted", p->replicas[0]);
+}
 
 static struct slice message_of(struct request *req, enum error_code err,
                                const struct command_partition *p)
@@ -30,8 +42,10 @@ static struct slice message_of(struct request *req, enum error_code err,
         words = "No replica of it is alive:";
     if (words == NULL)
         return SLICE_NULL;
-    return arena_printf(&req->arena, "%s %.*s-%d", words, (int)p->topic.size,
-                        (const char *)p->topic.data, p->partition);
+    struct slice cause =
+        err == ERR_PREFERRED_LEADER_NOT_AVAILABLE ? demotion_text(req, p) : SLICE("");
+    return arena_printf(&req->arena, "%s " SLICE_FMT "-%d" SLICE_FMT, words, SLICE_ARG(p->topic),
+                        p->partition, SLICE_ARG(cause));
 }
 
 static void elected(struct request *req, void *arg, enum error_code err, struct slice value)

@@ -6,7 +6,7 @@ import time
 
 import pytest
 
-from commands import command
+from commands import command, run_at
 from judge import ONE_HARM_S
 from load import Load
 from messages import ask
@@ -119,6 +119,8 @@ def test_slowness_shrinks_no_isr_below_its_minimum_or_below_two(cluster, replica
         slow_down(cluster, [node], 50)
         until(lambda: has_left(cluster, node), 5, "its leaving where it may")
         stays_whole(cluster, "tight", replicas)
+        refused = run_at(cluster.bootstrap(), "leader", "elect", "tight", "--yes")
+        assert refused.returncode == 1 and f"broker {node} is demoted" in refused.stderr
 
 
 @pytest.mark.parametrize("journal", ["not_yet", "begun"])
