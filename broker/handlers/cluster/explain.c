@@ -25,16 +25,23 @@ static int32_t id_of(struct slice text)
     return (int32_t)id;
 }
 
+static struct why_offsets visible(const struct gathering *g, struct why_offsets all)
+{
+    struct why_offsets shown = {all.items, 0};
+    FOR_EACH (o, all.items, all.count)
+        if (visibility_allows(g->visibility, ACL_TOPIC, o->topic, ACL_DESCRIBE))
+            shown.items[shown.count++] = *o;
+    return shown;
+}
+
 static enum error_code group_explain(struct gathering *g, struct why *w, struct slice name)
 {
-    struct committed_offset *offsets;
-    int count, shown = 0;
-    if (quorum_read_offsets(g->parts->quorum, name, w->arena, &offsets, &count) < 0)
+    struct quorum *q = g->parts->quorum;
+    struct why_offsets committed, pending;
+    if (quorum_read_offsets(q, name, w->arena, &committed.items, &committed.count) < 0 ||
+        quorum_read_pending_offsets(q, name, w->arena, &pending.items, &pending.count) < 0)
         return ERR_COORDINATOR_NOT_AVAILABLE;
-    FOR_EACH (o, offsets, count)
-        if (visibility_allows(g->visibility, ACL_TOPIC, o->topic, ACL_DESCRIBE))
-            offsets[shown++] = *o;
-    return why_group(w, name, offsets, shown);
+    return why_group(w, name, visible(g, committed), visible(g, pending));
 }
 
 static enum error_code explain(struct gathering *g, struct why *w)

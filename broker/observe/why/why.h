@@ -47,10 +47,16 @@ struct why {
 void why_learn(struct why *w, const struct node_facts_response *facts);
 void why_deinit(struct why *w);
 
+struct why_offsets {
+    struct committed_offset *items;
+    int count;
+};
+
 /* These return an error if nothing is known of the subject. `partition` -1 means all. */
 enum error_code why_topic(struct why *w, struct slice name, int32_t partition) MUST_CHECK;
-enum error_code why_group(struct why *w, struct slice name, const struct committed_offset *offsets,
-                          int count) MUST_CHECK;
+/* `pending` are the offsets that open transactions have for the group. */
+enum error_code why_group(struct why *w, struct slice name, struct why_offsets committed,
+                          struct why_offsets pending) MUST_CHECK;
 enum error_code why_broker(struct why *w, int32_t id) MUST_CHECK;
 enum error_code why_drain(struct why *w, int32_t id) MUST_CHECK;
 

@@ -4,6 +4,7 @@
 #define REBALANCES_MANY 5 /* within WHY_RECENT_MS */
 #define SLOW_LAG_MIN    100
 #define COMMIT_OLD_MS   300000 /* the default of max.poll.interval.ms */
+#define SETTLED_MS      10000
 
 static struct why_filter lately(const char *word)
 {
@@ -51,8 +52,15 @@ struct lag {
     int64_t hollow; /* offsets of lag that have no record for the group */
     const struct committed_offset *worst;
     int known, behind; /* numbers of partitions */
+    int outside;       /* of those that are known, with an offset that the log does not have */
     int told;
 };
+
+/* A younger offset may be newer than what the leaders have told, or be part of the usual work. */
+static bool is_settled(const struct why *w, const struct committed_offset *o)
+{
+    return w->now_ms - o->commit_time_ms >= SETTLED_MS;
+}
 
 static void partition_add(struct why *w, const struct committed_offset *o, struct lag *lag)
 {
@@ -72,6 +80,13 @@ static void partition_add(struct why *w, const struct committed_offset *o, struc
                 "auto.offset.reset decides where it continues.",
                 SLICE_ARG(o->topic), o->partition, (long long)o->offset,
                 (long long)r->start_offset);
+    bool is_beyond = o->offset > r->end_offset && is_settled(w, o);
+    if (is_beyond && lag->told++ < WHY_SHOWN)
+        why_say(w, WHY_PROBLEM,
+                "Its offset in " SLICE_FMT "-%d is %lld, but the partition ends at %lld. "
+                "auto.offset.reset decides where it continues.",
+                SLICE_ARG(o->topic), o->partition, (long long)o->offset, (long long)r->end_offset);
+    lag->outside += is_beyond || o->offset < r->start_offset;
     if (o->offset <= r->txn_offset && lag->told < WHY_SHOWN)
         lag->told += why_transaction(w, topic, o->partition);
     int64_t records = MAX(r->watermark - MAX(o->offset, r->start_offset), 0);
@@ -94,9 +109,9 @@ static void lag_tell(struct why *w, const struct committed_offset *offsets, int 
     FOR_EACH (o, offsets, count)
         partition_add(w, o, &lag);
     if (lag.worst == NULL) {
-        if (lag.known > 0)
+        if (lag.known > lag.outside)
             why_say(w, WHY_FACT, "It has read %s to the end.",
-                    why_counted(w, lag.known, "partition"));
+                    why_counted(w, lag.known - lag.outside, "partition"));
         if (lag.hollow > 0)
             why_more(w,
                      " Nothing is left to read: its lag of %lld counts only transaction markers, "
@@ -142,6 +157,20 @@ static void unread_tell(struct why *w, const struct committed_offset *offsets, i
                 why_counted(w, partitions, "partition"), why_counted(w, records, "record"));
 }
 
+static void pending_tell(struct why *w, struct why_offsets pending)
+{
+    FOR_EACH (o, pending.items, pending.count) {
+        if (o->commit_time_ms < 0 || !is_settled(w, o))
+            continue;
+        why_say(w, WHY_FACT,
+                "An open transaction has held a new offset of it in " SLICE_FMT "-%d for %s. A "
+                "member with read_committed that gets this partition waits until that ends. "
+                "millrace transaction can list and abort it.",
+                SLICE_ARG(o->topic), o->partition, why_duration(w, w->now_ms - o->commit_time_ms));
+        return;
+    }
+}
+
 static void awaited_tell(struct why *w, const struct node_facts_response *told)
 {
     FOR_EACH (m, told->awaited, told->awaited_count)
@@ -167,8 +196,8 @@ static void expiry_tell(struct why *w)
     }
 }
 
-enum error_code why_group(struct why *w, struct slice name, const struct committed_offset *offsets,
-                          int count)
+enum error_code why_group(struct why *w, struct slice name, struct why_offsets committed,
+                          struct why_offsets pending)
 {
     int32_t coordinator = w->img->slots[image_slot_of(name)].node_id;
     if (slice_equals_text(w->group_state, "Dead")) {
@@ -197,8 +226,9 @@ enum error_code why_group(struct why *w, struct slice name, const struct committ
         awaited_tell(w, w->coordinator);
     FOR_EACH_HOOK (i, explain_group)
         SUBSYSTEMS[i]->explain_group(w, name, w->found[i]);
-    lag_tell(w, offsets, count);
-    unread_tell(w, offsets, count);
+    pending_tell(w, pending);
+    lag_tell(w, committed.items, committed.count);
+    unread_tell(w, committed.items, committed.count);
     rebalances_tell(w);
     why_history(w, "These were the last changes from outside the group.",
                 (struct why_filter){.kinds = "offsets,config"}, 3);
