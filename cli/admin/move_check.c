@@ -49,38 +49,32 @@ static struct slice folder_wanted(const struct move_plan *plan, struct slice top
     return SLICE_NULL;
 }
 
-/* The bytes that a folder gets from the broker's other folders, less those that it gives to them.
- * What an earlier command has copied is there already. */
+/* The bytes that a folder gets from the broker's other folders. */
 static int64_t gain_of(const struct move_plan *plan, int32_t broker,
                        const struct describe_log_dirs_response *all, struct slice path)
 {
     int64_t bytes = 0;
     FOR_EACH (from, all->results, all->results_count)
         FOR_EACH (topic, from->topics, from->topics_count)
-            FOR_EACH (p, topic->partitions, topic->partitions_count) {
-                struct slice to = folder_wanted(plan, topic->name, p->partition_index, broker);
-                if (slice_is_null(to))
-                    continue;
-                bytes += !p->is_future_key && slice_equal(to, path) ? p->partition_size : 0;
-                bytes -= slice_equal(from->log_dir, path) ? p->partition_size : 0;
-            }
+            FOR_EACH (p, topic->partitions, topic->partitions_count)
+                if (!p->is_future_key && !slice_equal(from->log_dir, path) &&
+                    slice_equal(folder_wanted(plan, topic->name, p->partition_index, broker), path))
+                    bytes += p->partition_size;
     return bytes;
 }
 
-/* Such a move would wait for room, and only the broker's log would say so. */
-static int room_check(const struct move_plan *plan, int32_t broker,
+/* It is no reason to refuse, because other moves of the plan may make the room. */
+static void room_warn(const struct move_plan *plan, int32_t broker,
                       const struct describe_log_dirs_response *all)
 {
     FOR_EACH (it, all->results, all->results_count) {
         int64_t bytes = gain_of(plan, broker, all, it->log_dir);
         if (it->usable_bytes >= 0 && bytes > it->usable_bytes)
-            return say(STATUS_REFUSED,
-                       "nothing was changed: " SLICE_FMT " on broker %d has no room for %lld "
-                       "bytes, since only %lld are free",
-                       SLICE_ARG(it->log_dir), broker, (long long)bytes,
-                       (long long)it->usable_bytes);
+            say(STATUS_DONE,
+                SLICE_FMT " on broker %d gets %lld bytes, but only %lld are free. A replica that "
+                          "does not fit stays where it is until there is room",
+                SLICE_ARG(it->log_dir), broker, (long long)bytes, (long long)it->usable_bytes);
     }
-    return STATUS_DONE;
 }
 
 bool plan_names_folders(const struct move_plan *plan)
@@ -120,7 +114,7 @@ static int replicas_check(struct cluster *c, const struct move_plan *plan,
         }
     }
     for (int32_t b = 0; b < all->brokers_count && status == STATUS_DONE; b++)
-        status = room_check(plan, all->brokers[b].broker_id, &folders[b]);
+        room_warn(plan, all->brokers[b].broker_id, &folders[b]);
     return status;
 }
 

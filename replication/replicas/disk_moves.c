@@ -28,8 +28,8 @@
 #define LOOK_MS      50
 #define COPIES_OWNER -2 /* node id of copies, which never lead */
 #define ROOM_LOOK_MS 1000
-#define OVERFLOWED_MS                                                                              \
-    60000 /* a quota does not show in the free space, so the next copy may fail too */
+/* The free space shows neither a quota nor other copies, so the next copy may fill the disk too. */
+#define OVERFLOWED_MS 60000
 
 struct move {
     int dir;                /* constant */
@@ -515,14 +515,14 @@ static void copy_delete(struct replica_entry *e, struct move *move, int dir)
 
 /* The replicas on a disk need its room. So a copy that does not fit is deleted, and its move
  * waits. */
-static enum progress await_room(struct replica_entry *e, int dir, int64_t wait_ms)
+static enum progress await_room(struct replica_entry *e, int dir)
 {
     if (e->room_look_ms == 0)
         LOG_WARN("a replica's move to another log folder waits for room",
                  "topic=%s partition=%d to=%s", e->topic, e->base.index, e->owner->dirs[dir].path);
+    e->room_look_ms = clock_monotonic_ms() + (e->copy_dir >= 0 ? OVERFLOWED_MS : ROOM_LOOK_MS);
     if (e->copy_dir >= 0)
         copy_delete(e, e->move, dir);
-    e->room_look_ms = clock_monotonic_ms() + wait_ms;
     return PROGRESS_AWAITED;
 }
 
@@ -530,7 +530,7 @@ static enum progress await_room(struct replica_entry *e, int dir, int64_t wait_m
 static enum progress could_not(struct replica_entry *e, struct move *move, int err)
 {
     if (err == -ENOSPC)
-        return await_room(e, move->dir, OVERFLOWED_MS);
+        return await_room(e, move->dir);
     LOG_WARN("could not copy a replica to another log folder",
              "topic=%s partition=%d to=%s error=\"%s\" next=\"tried again\"", e->topic,
              e->base.index, e->owner->dirs[move->dir].path, strerror(-err));
@@ -594,7 +594,7 @@ static enum progress turn(struct mover *m, struct replica_entry *e)
     if (!t.online || clock_monotonic_ms() < e->room_look_ms)
         return PROGRESS_AWAITED;
     if (!has_room(e, &t))
-        return await_room(e, t.wanted_dir, ROOM_LOOK_MS);
+        return await_room(e, t.wanted_dir);
     e->room_look_ms = 0;
     struct move *move = e->move;
     if (move == NULL) {

@@ -35,14 +35,15 @@ def move(cluster, *words, disks=None):
     return run_at(cluster.bootstrap(), "move", "start", "--plan", plan, "--yes", *words)
 
 
-def test_a_plan_that_does_not_fit_is_refused(cluster):
+def test_a_plan_that_does_not_fit_gets_a_warning(cluster):
     leave_room(cluster, 6 * MIB)
-    refused = move(cluster)
-    assert refused.returncode == 1 and "has no room" in refused.stderr
+    warned = move(cluster, "--dry-run")
+    assert warned.returncode == 0 and "until there is room" in warned.stderr
     leave_room(cluster, 12 * MIB)
     started = move(cluster, "--throttle", 1000)
     assert started.returncode == 0 and str(cluster.data(1, 1)) in started.stdout
     assert "--throttle has no effect on moves between the disks" in started.stderr
+    assert "room" not in started.stderr
     until((cluster.data(1, 1) / "orders-0").exists)
 
 
