@@ -77,19 +77,24 @@ class Operator:
         topic, index = self._partition()
         replicas = self.watch.latest.partitions[topic, index].replicas[::-1]
         self._move(topic, index, replicas[:self.plan.clients.replicas])
-        self.command("leader", "elect", "--yes", is_right_refusal=self._names_only_unfit_leaders)
+        began_at = time.monotonic()
+        self.command("leader", "elect", "--yes",
+                     is_right_refusal=lambda text: self._names_only_unfit_leaders(text, began_at))
 
-    def _names_only_unfit_leaders(self, text: str) -> bool:
-        """A preferred leader may be demoted after a harm, or still copy a replica that moves."""
+    def _names_only_unfit_leaders(self, text: str, began_at: float) -> bool:
+        """A preferred leader may be demoted after a harm, or still copy a replica that moves. That
+        move may have ended before the command has."""
         harmed = {node for harm in self.story.harms if harm.kind not in ("far", "clock")
                   for node in harm.nodes()}
         any(self.watch.view(node) for node in self.cluster.well())
 
         def is_unfit(line: str) -> bool:
             named = re.search(r"preferred leader was not available for (\S+)-(\d+)", line)
-            state = named and self.watch.latest.partitions.get((named[1], int(named[2])))
-            return bool(state and (state.replicas[0] in harmed
-                                   or len(state.replicas) > self.plan.clients.replicas))
+            if not named or (key := (named[1], int(named[2]))) not in self.watch.latest.partitions:
+                return False
+            replicas = self.watch.latest.partitions[key].replicas
+            return (replicas[0] in harmed or len(replicas) > self.plan.clients.replicas
+                    or self.story.placements[key][-1].seen_at >= began_at)
 
         return all(is_unfit(line) for line in text.splitlines() if not line.startswith("elected"))
 
