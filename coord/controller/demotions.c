@@ -36,7 +36,7 @@ struct watched {
     int64_t slow_ms;             /* it rises while the broker is slow, and falls otherwise */
     bool on_trial;               /* it is slow, but not for long enough */
     int64_t sick_ms;             /* the last time at which its demotion was justified */
-    uint64_t folders;            /* of the last verdict */
+    uint64_t folders;            /* of the last verdict; 0: the whole broker, or none */
     int64_t demote_ms, fence_ms; /* such a command is not proposed before */
 };
 
@@ -70,6 +70,7 @@ static struct watched *watched_get(struct demotions *d, const struct image_broke
             return *w;
     struct watched *w = mem_zalloc(sizeof(*w));
     w->seen.node_id = b->node_id;
+    w->seen.failed_over = b->demotion.fails_over;
     w->epoch = b->epoch;
     w->heard_ms = w->inactive_ms = d->began_ms;
     w->judged_ms = w->sick_ms = now_ms;
@@ -164,14 +165,18 @@ static void slowness_weigh(struct watched *w, struct health_verdict *v, int64_t 
     int64_t passed_ms = now_ms - w->judged_ms;
     w->judged_ms = now_ms;
     w->on_trial = false;
-    if (v->kind != DEMOTION_SLOW) {
+    if (v->found[DEMOTION_SLOW] == 0) {
         w->slow_ms = MAX(w->slow_ms - 2 * passed_ms, (int64_t)0);
         return;
     }
     w->slow_ms = MIN(w->slow_ms + passed_ms, (int64_t)(2 * SLOW_LASTS_MS));
     w->on_trial = w->slow_ms < SLOW_LASTS_MS;
-    if (w->on_trial)
+    if (!w->on_trial)
+        return;
+    if (v->kind == DEMOTION_SLOW) /* it lists its partitions meanwhile, in case this is a hang */
         v->kind = DEMOTION_NONE;
+    else
+        v->found[DEMOTION_SLOW] = 0;
 }
 
 /* The demotion that the broker should have now. */
@@ -180,7 +185,10 @@ static struct image_demotion demotion_due(struct watched *w, struct image_demoti
 {
     int64_t since_ms = now_ms - w->sick_ms;
     has.fails_over = v->fails_over; /* a leader that answers again shall hand over */
-    if ((int8_t)v->kind < has.kind && since_ms < DEMOTION_WAIT_MS)
+    struct slice meant = w->folders == 0 ? SLICE_NULL : w->partitions;
+    bool spreads = v->kind != DEMOTION_NONE && !slice_is_null(has.partitions) &&
+                   !slice_same(meant, has.partitions);
+    if ((int8_t)v->kind < has.kind && since_ms < DEMOTION_WAIT_MS && !spreads)
         return has;
     if (v->kind == DEMOTION_NONE) {
         if (has.kind == DEMOTION_NONE || since_ms >= wait_ms(has.count))
@@ -190,8 +198,9 @@ static struct image_demotion demotion_due(struct watched *w, struct image_demoti
     if (has.kind == DEMOTION_NONE)
         has.count = since_ms < DEMOTION_FORGET_MS ? MIN(has.count, 1000) + 1 : 1;
     w->sick_ms = now_ms;
-    return (struct image_demotion){(int8_t)v->kind, has.count, slice_from_text(v->cause),
-                                   w->folders == 0 ? SLICE_NULL : w->partitions, v->fails_over};
+    w->seen.failed_over = v->fails_over;
+    return (struct image_demotion){(int8_t)v->kind, has.count, slice_from_text(v->cause), meant,
+                                   v->fails_over};
 }
 
 /* The figures in a cause change all the time. That is not worth a command. */
@@ -203,14 +212,18 @@ static bool is_same(const struct image_demotion *a, const struct image_demotion 
 }
 
 /* Returns whether the broker's demotion ends. */
-static bool verdict_follow(struct watched *w, const struct image_broker *b,
+static bool verdict_follow(struct watched *w, const struct image *img,
                            const struct health_verdict *v, int64_t now_ms,
                            struct controller_effects *fx)
 {
-    w->folders = v->folders;
+    const struct image_broker *b = image_find_broker(img, w->seen.node_id);
+    w->folders = v->found[DEMOTION_SLOW] | v->found[DEMOTION_UNREACHED] | v->found[DEMOTION_STUCK];
+    if ((v->in_use & ~w->folders) == 0) /* no folder is spared */
+        w->folders = 0;
     if (w->folders != 0 && w->folders != w->listed)
         return false; /* its next report lists the partitions in these folders */
     struct demote_broker c = {{b->node_id, b->epoch}, demotion_due(w, b->demotion, v, now_ms)};
+    c.demotion.fails_over &= level_of(img) >= LEVEL_MILD_DEMOTIONS;
     if (is_same(&c.demotion, &b->demotion) || now_ms < w->demote_ms)
         return false;
     w->demote_ms = now_ms + REPEAT_MS;
@@ -269,11 +282,10 @@ bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms
     FOR_EACH (seen, heard.items, heard.count) {
         const struct image_broker *b = image_find_broker(img, seen->node_id);
         struct health_verdict verdict = health_judge(&view, seen);
-        verdict.fails_over &= level_of(img) >= LEVEL_MILD_DEMOTIONS;
         d->suspect |= verdict.suspect;
         struct watched *w = watched_get(d, b, now_ms);
         slowness_weigh(w, &verdict, now_ms);
-        ends |= verdict_follow(w, b, &verdict, now_ms, fx);
+        ends |= verdict_follow(w, img, &verdict, now_ms, fx);
         stale_fence(w, b, &verdict, now_ms, fx);
     }
     vec_deinit(&heard);

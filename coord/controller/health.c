@@ -25,7 +25,7 @@ PRINTF(4, 5)
 static void find(struct health_verdict *out, enum demotion_kind kind, uint64_t folders,
                  const char *format, ...)
 {
-    out->folders |= folders;
+    out->found[kind] |= folders;
     out->suspect = true;
     if (kind <= out->kind)
         return;
@@ -118,14 +118,10 @@ static bool stands_alone(const struct health_view *v, const struct health_broker
     return 2 * spared > v->count - 1 && most_are_quicker(v, b, ms * 1000 / SLOW_FACTOR, true);
 }
 
-/* A broker that is stuck stays so when its peers begin to hang, too. But a full folder is reason
- * enough to be stuck, and says nothing about the broker's other folders. */
+/* Such a broker stays failed over when its peers begin to hang, too. */
 static bool is_known_to_hang(const struct health_broker *b)
 {
-    FOR_EACH (f, b->folders, b->folders_count)
-        if (f->full)
-            return false;
-    return b->demoted == DEMOTION_STUCK;
+    return b->demoted == DEMOTION_STUCK && b->failed_over;
 }
 
 static bool is_slow(const struct health_view *v, const struct health_broker *b,
@@ -135,17 +131,15 @@ static bool is_slow(const struct health_view *v, const struct health_broker *b,
     return v->judges_slowness && us >= SLOW_US && most_are_quicker(v, b, us / SLOW_FACTOR, proved);
 }
 
-/* Returns the folders that have not failed. */
-static uint64_t folders_judge(const struct health_view *v, const struct health_broker *b,
-                              struct health_verdict *out)
+static void folders_judge(const struct health_view *v, const struct health_broker *b,
+                          struct health_verdict *out)
 {
-    uint64_t in_use = 0;
     FOR_EACH (f, b->folders, b->folders_count) {
         uint64_t bit = health_folder_bit((int)(f - b->folders));
         struct slice path = slice_of(f->path.data, MIN(f->path.size, (size_t)PATH_SHOWN_MAX));
         if (f->failed) /* its replicas are offline */
             continue;
-        in_use |= bit;
+        out->in_use |= bit;
         if (f->full) {
             find(out, DEMOTION_STUCK, bit, "the disk of the log folder " SLICE_FMT " is full",
                  SLICE_ARG(path));
@@ -164,9 +158,8 @@ static uint64_t folders_judge(const struct health_view *v, const struct health_b
             out->suspect |= f->stalled_ms >= SUSPECT_MS || is_slow(v, b, f, false);
         }
     }
-    if (in_use == 0 && b->folders_count > 0)
+    if (out->in_use == 0 && b->folders_count > 0)
         find(out, DEMOTION_STUCK, HEALTH_ALL_FOLDERS, "all its log folders have failed");
-    return in_use;
 }
 
 /* With a folder that hangs, the cause is known, and producers have waited long enough. */
@@ -275,10 +268,8 @@ struct health_verdict health_judge(const struct health_view *v, const struct hea
     if (v->count < 2) /* nobody could take over */
         return (struct health_verdict){0};
     struct health_verdict out = {.suspect = b->demoted != DEMOTION_NONE};
-    uint64_t in_use = folders_judge(v, b, &out);
+    folders_judge(v, b, &out);
     metadata_judge(v, b, &out);
     links_judge(v, b, &out);
-    if ((in_use & ~out.folders) == 0) /* no folder is spared */
-        out.folders = 0;
     return out;
 }

@@ -59,6 +59,7 @@ struct health_broker {
     int links_count;
     struct health_stood stood;
     enum demotion_kind demoted; /* as the metadata has it */
+    bool failed_over;           /* by the verdict on which that demotion rests */
     int64_t active_ms;          /* for how long it has been active, with hellos in time */
     int64_t log_behind_ms;      /* for how long it has applied none of the entries that it lacks */
     int64_t roles_behind_ms;    /* the same for the roles of its replicas */
@@ -73,11 +74,13 @@ struct health_view {
 };
 
 struct health_verdict {
-    enum demotion_kind kind;
-    uint64_t folders; /* health_folder_bit() of those that are meant; 0: the whole broker */
-    bool stale;       /* it cannot learn that it has lost its roles, so it must be fenced */
-    bool fails_over;  /* followers may get nothing from it, so it cannot hand over */
-    bool suspect;     /* all brokers shall measure often */
+    enum demotion_kind kind;        /* the worst that was found */
+    uint64_t found[DEMOTION_KINDS]; /* health_folder_bit() of the folders with each kind */
+    uint64_t in_use;                /* the folders that have not failed */
+
+    bool stale;      /* it cannot learn that it has lost its roles, so it must be fenced */
+    bool fails_over; /* followers may get nothing from it, so it cannot hand over */
+    bool suspect;    /* all brokers shall measure often */
     char cause[DEMOTION_CAUSE_SIZE];
 };
 

@@ -6,9 +6,9 @@
 #define BROKERS 3
 #define STEP_MS 250
 
-/* What is wrong with a broker. Its second folder can only be full. */
+/* What is wrong with a broker. Its second folder can only be full or slow. */
 struct harm {
-    int64_t sync_us, sync_age_ms;
+    int64_t sync_us, sync_age_ms, second_sync_us;
     int64_t hung_ms;             /* since when; 0: it is not */
     int64_t cut_ms[BROKERS + 1]; /* likewise, by the peer that it does not reach */
     int8_t losses[BROKERS + 1];
@@ -36,7 +36,7 @@ static void report(struct world *w, int32_t id)
     struct health_folder folders[] = {
         {SLICE("/a"), h->large_ms != 0 ? w->now_ms - h->large_ms : hung_ms, MAX(h->sync_us, 1000),
          MAX(h->sync_age_ms, hung_ms), h->full, false},
-        {.path = SLICE("/b"), .sync_us = 1000, .full = h->second_full}};
+        {.path = SLICE("/b"), .sync_us = MAX(h->second_sync_us, 1000), .full = h->second_full}};
     struct health_link links[BROKERS];
     struct buffer list = {0};
     for (int32_t to = 1; to <= BROKERS; to++)
@@ -505,6 +505,62 @@ KIT_TEST(one_of_two_folders_is_demoted_alone_until_the_metadata_stands_still)
     pass(w, 1000);
     assert_true(broker(w, 1)->fenced);
     assert_int_equal(demotion_of(kit_image(&w->k), kit_uuid('T', 1), 1, 1), DEMOTION_STUCK);
+}
+
+/* A report lists only partition 0. */
+static enum demotion_kind of_other_folder(struct world *w)
+{
+    return demotion_of(kit_image(&w->k), kit_uuid('T', 1), 1, 1);
+}
+
+KIT_TEST(slowness_has_to_last_also_beside_a_folder_that_hangs)
+{
+    struct world *w = *state;
+    w->of[1] = (struct harm){.two_folders = true, .hung_ms = w->now_ms};
+    assert_string_equal(after(w, 2500), "stuck,,");
+    for (int i = 0; i < 48; i++) {
+        w->of[1].second_sync_us = i % 12 == 0 ? 30000 : 0;
+        pass(w, STEP_MS);
+        assert_int_equal(of_other_folder(w), DEMOTION_NONE);
+    }
+    assert_int_equal(w->commands, 1);
+    w->of[1].second_sync_us = 500000;
+    pass(w, 3000);
+    assert_int_equal(of_other_folder(w), DEMOTION_STUCK);
+}
+
+KIT_TEST(the_wait_of_one_folder_puts_off_no_demotion_of_the_others)
+{
+    struct world *w = *state;
+    w->of[1] = (struct harm){.two_folders = true, .full = true};
+    assert_string_equal(after(w, 3000), "stuck,,");
+    w->of[1].full = false;
+    w->of[2].cut_ms[1] = w->of[3].cut_ms[1] = w->now_ms;
+    pass(w, 2000);
+    assert_int_equal(of_other_folder(w), DEMOTION_UNREACHED);
+}
+
+KIT_TEST(a_folder_that_was_full_makes_no_shared_hang_the_brokers_own)
+{
+    struct world *w = *state;
+    w->of[1] = (struct harm){.two_folders = true, .second_full = true};
+    assert_string_equal(after(w, 3000), "stuck,,");
+    w->of[1].second_full = false;
+    w->of[1].hung_ms = w->of[2].hung_ms = w->of[3].hung_ms = w->now_ms;
+    assert_string_equal(after(w, 3000), "stuck,,");
+    assert_false(broker(w, 1)->demotion.fails_over);
+    assert_string_equal(after(w, 3000), ",,");
+}
+
+KIT_TEST(a_full_folder_hides_no_hang_that_the_others_only_follow)
+{
+    struct world *w = *state;
+    w->of[1] = (struct harm){.two_folders = true, .second_full = true, .hung_ms = w->now_ms};
+    assert_string_equal(after(w, 3000), "stuck,,");
+    w->of[2].hung_ms = w->of[3].hung_ms = w->now_ms;
+    assert_string_equal(after(w, 20000), "stuck,,");
+    assert_true(broker(w, 1)->demotion.fails_over);
+    assert_int_equal(of_other_folder(w), DEMOTION_STUCK);
 }
 
 KIT_TEST(a_broker_that_applies_no_metadata_is_fenced)
