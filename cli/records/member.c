@@ -13,6 +13,7 @@
 #define COMMIT_EVERY_MS      5000
 #define LOST_MAX_MS          60000
 #define EPOCH_LEAVE          (-1)
+#define COMMIT_BY_ID         10 /* a broker without this version gets the topic names */
 
 enum position_kind reset_position(const struct settings *s)
 {
@@ -108,6 +109,7 @@ static struct offset_commit_request commit_request(struct member *m)
         if (topic == NULL || !slice_equal(topic->name, part->topic)) {
             topic = &in.topics[in.topics_count++];
             topic->name = part->topic;
+            topic->topic_id = part->topic_id;
             topic->partitions = offset_commit_partition_array(&c->arena, count);
         }
         struct offset_commit_partition *p = &topic->partitions[topic->partitions_count++];
@@ -125,7 +127,7 @@ static int16_t commit(struct member *m)
     int16_t error = ERR_NONE;
     if (in.topics_count == 0 || m->commits == COMMIT_NEVER)
         return ERR_NONE;
-    if (!member_ask(m, API_OFFSET_COMMIT, 9, &in, &out))
+    if (!member_ask(m, API_OFFSET_COMMIT, COMMIT_BY_ID, &in, &out))
         return ERR_COORDINATOR_NOT_AVAILABLE;
     FOR_EACH (topic, out.topics, out.topics_count)
         FOR_EACH (p, topic->partitions, topic->partitions_count)
@@ -135,7 +137,8 @@ static int16_t commit(struct member *m)
             part->committed = part->position;
     if (error == ERR_NOT_COORDINATOR)
         member_disconnect(m);
-    return error;
+    /* The user gave a name, and gets the same message from every version. */
+    return error == ERR_UNKNOWN_TOPIC_ID ? ERR_UNKNOWN_TOPIC_OR_PARTITION : error;
 }
 
 /* Finds where to begin in one partition: at the committed offset, or where the user wants. */

@@ -13,7 +13,8 @@
 #define LOOK_EVERY_MS   100
 #define SILENT_MS       5000
 #define SILENCE_MAX_MS  60000 /* reading ends if no broker answers for this long */
-#define FETCH_VERSION   12    /* later ones name topics by their ids */
+#define FETCH_BY_NAME   12    /* the last version with topic names */
+#define FETCH_BY_ID     13
 
 void reader_start(struct reader *r, struct cluster *c, reader_deliver *deliver, void *arg)
 {
@@ -78,10 +79,13 @@ bool reader_is_done(const struct reader *r)
     return true;
 }
 
-static struct reader_part *find(const struct reader *r, struct slice topic, int32_t partition)
+/* Looks for the topic's id, or for its name if the id is zero. */
+static struct reader_part *find(const struct reader *r, struct slice topic, struct uuid id,
+                                int32_t partition)
 {
     FOR_EACH (part, r->parts.items, r->parts.count)
-        if (part->partition == partition && slice_equal(part->topic, topic))
+        if (part->partition == partition &&
+            (uuid_is_zero(id) ? slice_equal(part->topic, topic) : uuid_equal(part->topic_id, id)))
             return part;
     return NULL;
 }
@@ -96,7 +100,7 @@ static int leaders_take(struct reader *r, const struct metadata_response *m)
             return say_refused(topic->error_code, SLICE_NULL, "topic " SLICE_FMT,
                                SLICE_ARG(topic->name));
         FOR_EACH (p, topic->partitions, topic->partitions_count) {
-            struct reader_part *part = find(r, topic->name, p->partition_index);
+            struct reader_part *part = find(r, topic->name, (struct uuid){0}, p->partition_index);
             if (part == NULL)
                 continue;
             part->is_former =
@@ -288,7 +292,8 @@ static int answer_take(struct reader *r, struct channel *channel)
         status = say_refused(out.error_code, SLICE_NULL, "Fetch");
     for (int32_t i = 0; rc == 0 && status == STATUS_DONE && i < out.responses_count; i++)
         FOR_EACH (p, out.responses[i].partitions, out.responses[i].partitions_count) {
-            struct reader_part *part = find(r, out.responses[i].topic, p->partition_index);
+            struct reader_part *part =
+                find(r, out.responses[i].topic, out.responses[i].topic_id, p->partition_index);
             if (part != NULL && part->asked == part->position && !part->done && !r->stopped &&
                 status == STATUS_DONE)
                 status = part_take(r, part, p);
@@ -304,6 +309,7 @@ static void fetch_send(struct reader *r, struct cluster_node *node)
     struct arena arena;
     struct fetch_request in;
     struct fetch_topic *topic = NULL;
+    bool has_ids = true;
     arena_init(&arena, 0);
     fetch_request_init(&in);
     in.max_wait_ms = r->stop_at_end ? 0 : FETCH_WAIT_MS;
@@ -317,6 +323,8 @@ static void fetch_send(struct reader *r, struct cluster_node *node)
         if (topic == NULL || !slice_equal(topic->topic, part->topic)) {
             topic = &in.topics[in.topics_count++];
             topic->topic = part->topic;
+            topic->topic_id = part->topic_id;
+            has_ids = has_ids && !uuid_is_zero(part->topic_id);
             topic->partitions = fetch_partition_array(&arena, (int32_t)r->parts.count);
         }
         struct fetch_partition *p = &topic->partitions[topic->partitions_count++];
@@ -325,7 +333,8 @@ static void fetch_send(struct reader *r, struct cluster_node *node)
         p->partition_max_bytes = (int32_t)setting_number(
             &r->cluster->settings, "max.partition.fetch.bytes", PARTITION_BYTES);
     }
-    int16_t version = channel_version(node->stream, API_FETCH, FETCH_VERSION);
+    int16_t version =
+        channel_version(node->stream, API_FETCH, has_ids ? FETCH_BY_ID : FETCH_BY_NAME);
     if (in.topics_count > 0 && version >= 0)
         channel_send(node->stream, API_FETCH, version, &in);
     arena_deinit(&arena);

@@ -140,6 +140,37 @@ def test_a_member_goes_on_in_a_topic_that_is_created_anew(run, shared_nodes):
     assert printed == "x\ny\nz\n" and "its disk" not in said
 
 
+def consume_blocked(run, nodes, topic, count):
+    """The topic is created anew while a member writes its only record to a full pipe.
+
+    Returns what the member printed after that record, what it said, and its exit status."""
+    run(f"topic create {topic} -p 1 -r 1")
+    run(f"produce {topic}", "a" * 200_000)
+    words = ["consume", topic, "-g", topic, "-o", "beginning", "-c", str(count)]
+    with subprocess.Popen([BINARY, *words, "-b", nodes.address(1)], text=True, pipesize=4096,
+                          stdout=subprocess.PIPE, stderr=subprocess.PIPE) as member:
+        try:
+            assert member.stdout.read(1) == "a"
+            run(f"topic delete {topic} --yes")
+            run(f"topic create {topic} -p 1 -r 1")
+            run(f"produce {topic}", "x\ny\nz\n")
+            printed, said = member.communicate(timeout=30 * SLOWER)
+        finally:
+            member.kill()
+    return printed.partition("\n")[2], said, member.returncode
+
+
+def test_a_blocked_member_skips_nothing_in_a_topic_that_is_created_anew(run, shared_nodes):
+    assert consume_blocked(run, shared_nodes, "blocked", 3) == ("x\ny\n", "", 0)
+    assert run("consume blocked -g blocked -o beginning -e").stdout == "z\n"
+
+
+def test_a_blocked_member_commits_nothing_in_a_topic_that_is_created_anew(run, shared_nodes):
+    _, said, status = consume_blocked(run, shared_nodes, "ending", 1)
+    assert run("consume ending -g ending -o beginning -e").stdout == "x\ny\nz\n"
+    assert status == 1 and "the last offsets were not committed" in said
+
+
 def test_files_are_checked_and_counted(run):
     run("topic create files -p 1")
     run("produce files FILE FILE.missing", "first", status=2)
