@@ -49,7 +49,7 @@ static struct slice folder_wanted(const struct move_plan *plan, struct slice top
     return SLICE_NULL;
 }
 
-/* The bytes that a folder gets from the broker's other folders. */
+/* The bytes that a folder gets from the broker's other folders, less those copied already. */
 static int64_t gain_of(const struct move_plan *plan, int32_t broker,
                        const struct describe_log_dirs_response *all, struct slice path)
 {
@@ -57,9 +57,9 @@ static int64_t gain_of(const struct move_plan *plan, int32_t broker,
     FOR_EACH (from, all->results, all->results_count)
         FOR_EACH (topic, from->topics, from->topics_count)
             FOR_EACH (p, topic->partitions, topic->partitions_count)
-                if (!p->is_future_key && !slice_equal(from->log_dir, path) &&
+                if (p->is_future_key == slice_equal(from->log_dir, path) &&
                     slice_equal(folder_wanted(plan, topic->name, p->partition_index, broker), path))
-                    bytes += p->partition_size;
+                    bytes += p->is_future_key ? -p->partition_size : p->partition_size;
     return bytes;
 }
 

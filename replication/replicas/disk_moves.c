@@ -28,7 +28,7 @@
 #define LOOK_MS      50
 #define COPIES_OWNER -2 /* node id of copies, which never lead */
 #define ROOM_LOOK_MS 1000
-/* The free space shows neither a quota nor other copies, so the next copy may fill the disk too. */
+/* The free space does not show a quota, so the next copy may fill the disk too. */
 #define OVERFLOWED_MS 60000
 
 struct move {
@@ -50,6 +50,19 @@ struct mover {
     struct rest rest;
     _Atomic bool stopping;
     int64_t pause_us; /* own thread only: the pause that is due for what was copied last */
+};
+
+/* A moving replica, and its part of the round's sums. */
+struct moving {
+    struct replica_key key;
+    int dir;
+    int64_t lacking_bytes;
+};
+
+/* In a round, every moving replica has one turn. */
+struct round {
+    VEC(struct moving) moving;
+    int64_t *lacking_bytes; /* for each log folder: what the copies in it have yet to write */
 };
 
 /* What a replica needs after its turn. */
@@ -574,16 +587,16 @@ static void give_up(struct replica_entry *e, int dir)
     mutex_unlock(&e->base.lock);
 }
 
-/* A copy that has begun goes on until the disk is full. If its free space is unknown, it is
- * tried. */
-static bool has_room(const struct replica_entry *e, const struct turn *t)
+/* A copy begins if it fits beside what the other copies in that folder still lack, or if the free
+ * space is unknown. Then it goes on until the disk is full. */
+static bool has_room(const struct replica_entry *e, const struct turn *t, int64_t lacking_bytes)
 {
     const struct log_dir *dir = &e->owner->dirs[t->wanted_dir];
     int64_t free_bytes = e->copy_dir < 0 ? dir->fs->free_bytes(dir->fs->arg, dir->path) : -1;
-    return !atomic_load(&dir->full) && (free_bytes < 0 || free_bytes >= t->bytes);
+    return !atomic_load(&dir->full) && (free_bytes < 0 || free_bytes >= t->bytes + lacking_bytes);
 }
 
-static enum progress turn(struct mover *m, struct replica_entry *e)
+static enum progress turn(struct mover *m, struct replica_entry *e, const struct round *round)
 {
     struct turn t = turn_of(e);
     if (e->copy_dir >= 0 && e->copy_dir != t.wanted_dir)
@@ -593,7 +606,7 @@ static enum progress turn(struct mover *m, struct replica_entry *e)
     /* The copy of an offline replica may have the only records that are left. */
     if (!t.online || clock_monotonic_ms() < e->room_look_ms)
         return PROGRESS_AWAITED;
-    if (!has_room(e, &t))
+    if (!has_room(e, &t, round->lacking_bytes[t.wanted_dir]))
         return await_room(e, t.wanted_dir);
     e->room_look_ms = 0;
     struct move *move = e->move;
@@ -613,14 +626,41 @@ static enum progress turn(struct mover *m, struct replica_entry *e)
 
 /* --- All replicas --- */
 
+/* A copy from before a restart counts as empty until its first turn opens it. */
+static int64_t copy_lacking_bytes(const struct replica_entry *e) HOLDS(e->base.lock)
+{
+    const struct partition *p = e->base.partition;
+    int64_t bytes = p != NULL       ? log_size_bytes(p->log)
+                    : loan_hides(e) ? e->loan.view->size_bytes
+                                    : 0;
+    return MAX(bytes - (e->move != NULL ? e->move->size : 0), (int64_t)0);
+}
+
+/* Updates the replica's part of the round's sums. */
+static void round_recount(struct round *round, struct moving *it, struct replica_entry *e)
+{
+    round->lacking_bytes[it->dir] -= it->lacking_bytes;
+    it->lacking_bytes = 0;
+    mutex_lock(&e->base.lock);
+    if (e->copy_dir >= 0) {
+        it->dir = e->copy_dir;
+        it->lacking_bytes = copy_lacking_bytes(e);
+    }
+    mutex_unlock(&e->base.lock);
+    round->lacking_bytes[it->dir] += it->lacking_bytes;
+}
+
 static void consider(void *arg, struct replica *r)
 {
-    struct replica_keys *moving = arg;
+    struct round *round = arg;
     mutex_lock(&r->lock);
     bool is = ENTRY(r)->wanted_dir >= 0 || ENTRY(r)->copy_dir >= 0;
     mutex_unlock(&r->lock);
-    if (is)
-        vec_push(&moving->keys, replica_key(r->topic_id, r->index));
+    if (!is)
+        return;
+    struct moving it = {.key = replica_key(r->topic_id, r->index)};
+    round_recount(round, &it, ENTRY(r));
+    vec_push(&round->moving, it);
 }
 
 /* Pauses as long as the rate requires. The pause ends early if the rate is changed. */
@@ -639,20 +679,24 @@ static void rest_by_rate(struct mover *m)
  * once, else PROGRESS_AWAITED if any needs a pause. */
 static enum progress turns(struct mover *m)
 {
-    struct replica_keys moving = {0};
+    struct round round = {0};
+    round.lacking_bytes = mem_zalloc(sizeof(int64_t) * (size_t)m->replicas->dirs_count);
     enum progress most = PROGRESS_NONE;
-    replicas_each(m->replicas, consider, &moving);
-    FOR_EACH (key, moving.keys.items, (ptrdiff_t)moving.keys.count) {
+    replicas_each(m->replicas, consider, &round);
+    FOR_EACH (it, round.moving.items, (ptrdiff_t)round.moving.count) {
         struct replica *r = atomic_load(&m->stopping)
                                 ? NULL
-                                : replicas_find(m->replicas, key->topic_id, key->index);
-        enum progress p = r != NULL ? turn(m, ENTRY(r)) : PROGRESS_NONE;
+                                : replicas_find(m->replicas, it->key.topic_id, it->key.index);
+        enum progress p = r != NULL ? turn(m, ENTRY(r), &round) : PROGRESS_NONE;
+        if (r != NULL)
+            round_recount(&round, it, ENTRY(r));
         if (most != PROGRESS_MADE && p != PROGRESS_NONE)
             most = p;
         replica_unref(r);
         rest_by_rate(m); /* no reference is held during this pause */
     }
-    vec_deinit(&moving.keys);
+    vec_deinit(&round.moving);
+    free(round.lacking_bytes);
     return most;
 }
 

@@ -7,12 +7,14 @@ from commands import run_at
 from millrace_cluster import until
 
 MIB = 1 << 20
+SLOW_COPIES = pytest.mark.parametrize(
+    "settings", [{"replica_alter_log_dirs_io_max_bytes_per_second": 1_000_000}])
 
 
 @pytest.fixture
-def cluster(make_cluster):
+def cluster(make_cluster, settings):
     """orders-0 has 10 MB on the first disk."""
-    cluster = make_cluster(0)
+    cluster = make_cluster(0, **settings)
     cluster.disks = 2
     cluster.up(1)
     cluster.create_on("orders", [1], min_insync_replicas="1")
@@ -71,3 +73,58 @@ def test_two_replicas_change_places_if_one_of_them_fits(cluster):
     assert move(cluster, disks={"orders": 1, "other": 0}).returncode == 0
     until((cluster.data(1, 1) / "orders-0").exists, 10)
     assert (cluster.data(1, 0) / "other-0").exists()
+
+
+def create_large(cluster, *topics):
+    """Each has 40 MB on the first disk. Its copy takes three turns, with pauses between them."""
+    for topic in topics:
+        cluster.create_on(topic, [1], min_insync_replicas="1")
+        assert move(cluster, disks={topic: 0}).returncode == 0
+        until((cluster.data(1, 0) / f"{topic}-0").exists)
+        for _ in range(40):
+            cluster.write(topic, [bytes(1_000_000)])
+
+
+def copies(cluster):
+    return list(cluster.data(1, 1).glob("*-future"))
+
+
+def copied_bytes(cluster):
+    return sum(file.stat().st_size for file in cluster.data(1, 1).glob("*-future/*.log"))
+
+
+@SLOW_COPIES
+def test_only_the_copies_that_fit_together_begin(cluster):
+    create_large(cluster, "a", "b", "c")
+    leave_room(cluster, 85 * MIB)
+    assert move(cluster, disks={"a": 1, "b": 1, "c": 1}).returncode == 0
+    until(lambda: "waits for room" in cluster.log(1), 120)
+    assert len(copies(cluster)) == 2
+    until(lambda: len(list(cluster.data(1, 1).glob("[abc]-0"))) == 2, 120, "two moves")
+    assert not copies(cluster)
+
+
+@SLOW_COPIES
+def test_a_copy_keeps_its_room_after_a_restart(cluster):
+    create_large(cluster, "a")
+    leave_room(cluster, 44 * MIB)
+    assert move(cluster, disks={"a": 1}).returncode == 0
+    until(lambda: copies(cluster))
+    cluster.stop(1)
+    cluster.start(1)
+    cluster.write("orders", [b"it is back"])
+    assert copies(cluster) and move(cluster).returncode == 0
+    until((cluster.data(1, 1) / "a-0").exists, 120)
+    assert not list(cluster.data(1, 1).glob("orders-*"))
+
+
+@SLOW_COPIES
+def test_a_repeated_plan_needs_room_only_for_what_is_not_copied(cluster):
+    create_large(cluster, "a")
+    assert move(cluster, disks={"a": 1}).returncode == 0
+    until(lambda: copied_bytes(cluster) > 30_000_000, 60, "the second turn")
+    leave_room(cluster, 30 * MIB)
+    again = move(cluster, disks={"a": 1})
+    assert again.returncode == 0 and "room" not in again.stderr
+    leave_room(cluster, 4 * MIB)
+    assert "until there is room" in move(cluster, disks={"a": 1}).stderr
