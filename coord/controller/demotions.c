@@ -36,8 +36,10 @@ struct watched {
     int64_t slow_ms;             /* it rises while the broker is slow, and falls otherwise */
     bool on_trial;               /* it is slow, but not for long enough */
     int64_t sick_ms;             /* the last time at which its demotion was justified */
-    uint64_t folders;            /* of the last verdict; 0: the whole broker, or none */
+    uint64_t folders;            /* those that are meant; 0: the whole broker, or none */
     int64_t demote_ms, fence_ms; /* such a command is not proposed before */
+
+    int64_t returns_ms[HEALTH_FOLDER_BITS]; /* a demotion does not spare that folder before */
 };
 
 static void watched_free(struct watched *w)
@@ -62,18 +64,40 @@ void demotions_begin(struct demotions *d, int64_t now_ms)
 
 /* --- Reports --- */
 
-static struct watched *watched_get(struct demotions *d, const struct image_broker *b,
-                                   int64_t now_ms)
+/* Lets the wait of these folders begin anew. Returns all that wait. */
+static uint64_t folders_hold(struct watched *w, uint64_t folders, int64_t now_ms)
+{
+    for (int i = 0; i < HEALTH_FOLDER_BITS; i++) {
+        if ((folders & health_folder_bit(i)) != 0)
+            w->returns_ms[i] = now_ms + DEMOTION_WAIT_MS;
+        if (now_ms < w->returns_ms[i])
+            folders |= health_folder_bit(i);
+    }
+    return folders;
+}
+
+/* A new controller knows of earlier verdicts only what the metadata has. */
+static void watched_inherit(struct watched *w, const struct image *img,
+                            const struct image_demotion *has, int64_t now_ms)
+{
+    w->seen.hung =
+        has->kind == DEMOTION_STUCK && (has->fails_over || level_of(img) < LEVEL_MILD_DEMOTIONS);
+    if (has->kind != DEMOTION_NONE && slice_is_null(has->partitions))
+        (void)folders_hold(w, HEALTH_ALL_FOLDERS, now_ms);
+}
+
+static struct watched *watched_get(struct demotions *d, const struct image *img,
+                                   const struct image_broker *b, int64_t now_ms)
 {
     FOR_EACH (w, d->brokers.items, d->brokers.count)
         if ((*w)->seen.node_id == b->node_id && (*w)->epoch == b->epoch)
             return *w;
     struct watched *w = mem_zalloc(sizeof(*w));
     w->seen.node_id = b->node_id;
-    w->seen.failed_over = b->demotion.fails_over;
     w->epoch = b->epoch;
     w->heard_ms = w->inactive_ms = d->began_ms;
     w->judged_ms = w->sick_ms = now_ms;
+    watched_inherit(w, img, &b->demotion, now_ms);
     arena_init(&w->arena, 0);
     vec_push(&d->brokers, w);
     return w;
@@ -127,7 +151,7 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
 {
     if (b->starting || level_of(img) < LEVEL_DEMOTIONS)
         return (struct health_advice){0};
-    struct watched *w = watched_get(d, b, now_ms);
+    struct watched *w = watched_get(d, img, b, now_ms);
     if (!is_heard(d, w, now_ms)) { /* nobody knows what happened meanwhile */
         w->inactive_ms = w->judged_ms = w->sick_ms = now_ms;
         w->relieved = w->log.behind = w->roles.behind = false;
@@ -171,12 +195,19 @@ static void slowness_weigh(struct watched *w, struct health_verdict *v, int64_t 
     }
     w->slow_ms = MIN(w->slow_ms + passed_ms, (int64_t)(2 * SLOW_LASTS_MS));
     w->on_trial = w->slow_ms < SLOW_LASTS_MS;
-    if (!w->on_trial)
-        return;
-    if (v->kind == DEMOTION_SLOW) /* it lists its partitions meanwhile, in case this is a hang */
+    if (w->on_trial && v->kind == DEMOTION_SLOW)
         v->kind = DEMOTION_NONE;
-    else
-        v->found[DEMOTION_SLOW] = 0;
+}
+
+static uint64_t folders_meant(struct watched *w, const struct health_verdict *v, int64_t now_ms)
+{
+    uint64_t slow = v->found[DEMOTION_SLOW];
+    uint64_t worse = v->found[DEMOTION_UNREACHED] | v->found[DEMOTION_STUCK];
+    uint64_t meant = folders_hold(w, w->on_trial ? worse : worse | slow, now_ms);
+    if (v->kind ==
+        DEMOTION_NONE) /* listed during their trial, so that the demotion need not wait */
+        meant |= slow;
+    return (v->in_use & ~meant) != 0 ? meant : 0;
 }
 
 /* The demotion that the broker should have now. */
@@ -185,11 +216,11 @@ static struct image_demotion demotion_due(struct watched *w, struct image_demoti
 {
     int64_t since_ms = now_ms - w->sick_ms;
     has.fails_over = v->fails_over; /* a leader that answers again shall hand over */
-    struct slice meant = w->folders == 0 ? SLICE_NULL : w->partitions;
-    bool spreads = v->kind != DEMOTION_NONE && !slice_is_null(has.partitions) &&
-                   !slice_same(meant, has.partitions);
-    if ((int8_t)v->kind < has.kind && since_ms < DEMOTION_WAIT_MS && !spreads)
+    if (v->kind != DEMOTION_NONE)
+        has.partitions = w->folders == 0 ? SLICE_NULL : w->partitions;
+    if ((int8_t)v->kind < has.kind && since_ms < DEMOTION_WAIT_MS)
         return has;
+    w->seen.hung = v->hangs;
     if (v->kind == DEMOTION_NONE) {
         if (has.kind == DEMOTION_NONE || since_ms >= wait_ms(has.count))
             return (struct image_demotion){.count = has.count};
@@ -198,9 +229,8 @@ static struct image_demotion demotion_due(struct watched *w, struct image_demoti
     if (has.kind == DEMOTION_NONE)
         has.count = since_ms < DEMOTION_FORGET_MS ? MIN(has.count, 1000) + 1 : 1;
     w->sick_ms = now_ms;
-    w->seen.failed_over = v->fails_over;
-    return (struct image_demotion){(int8_t)v->kind, has.count, slice_from_text(v->cause), meant,
-                                   v->fails_over};
+    return (struct image_demotion){(int8_t)v->kind, has.count, slice_from_text(v->cause),
+                                   has.partitions, v->fails_over};
 }
 
 /* The figures in a cause change all the time. That is not worth a command. */
@@ -212,18 +242,14 @@ static bool is_same(const struct image_demotion *a, const struct image_demotion 
 }
 
 /* Returns whether the broker's demotion ends. */
-static bool verdict_follow(struct watched *w, const struct image *img,
+static bool verdict_follow(struct watched *w, const struct image_broker *b,
                            const struct health_verdict *v, int64_t now_ms,
                            struct controller_effects *fx)
 {
-    const struct image_broker *b = image_find_broker(img, w->seen.node_id);
-    w->folders = v->found[DEMOTION_SLOW] | v->found[DEMOTION_UNREACHED] | v->found[DEMOTION_STUCK];
-    if ((v->in_use & ~w->folders) == 0) /* no folder is spared */
-        w->folders = 0;
+    w->folders = folders_meant(w, v, now_ms);
     if (w->folders != 0 && w->folders != w->listed)
         return false; /* its next report lists the partitions in these folders */
     struct demote_broker c = {{b->node_id, b->epoch}, demotion_due(w, b->demotion, v, now_ms)};
-    c.demotion.fails_over &= level_of(img) >= LEVEL_MILD_DEMOTIONS;
     if (is_same(&c.demotion, &b->demotion) || now_ms < w->demote_ms)
         return false;
     w->demote_ms = now_ms + REPEAT_MS;
@@ -282,10 +308,11 @@ bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms
     FOR_EACH (seen, heard.items, heard.count) {
         const struct image_broker *b = image_find_broker(img, seen->node_id);
         struct health_verdict verdict = health_judge(&view, seen);
+        verdict.fails_over &= level_of(img) >= LEVEL_MILD_DEMOTIONS;
         d->suspect |= verdict.suspect;
-        struct watched *w = watched_get(d, b, now_ms);
+        struct watched *w = watched_get(d, img, b, now_ms);
         slowness_weigh(w, &verdict, now_ms);
-        ends |= verdict_follow(w, img, &verdict, now_ms, fx);
+        ends |= verdict_follow(w, b, &verdict, now_ms, fx);
         stale_fence(w, b, &verdict, now_ms, fx);
     }
     vec_deinit(&heard);

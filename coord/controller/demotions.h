@@ -4,10 +4,10 @@
  * The demotion is the verdict. Only slowness has to last first. Meanwhile the broker pauses the
  * copying of replicas, which may be the cause.
  *
- * A demotion becomes milder only after DEMOTION_WAIT_MS, unless other replicas need it now. That
- * wait doubles with each demotion in a row, but for the rest of it a broker that is well counts as
- * slow: it gives way as a leader, and no partition has to do without it. The metadata has the
- * count, so a new controller waits as long.
+ * A demotion grows at once. It becomes milder, or spares a folder again, only after
+ * DEMOTION_WAIT_MS. The broker's wait doubles with each demotion in a row, but for the rest of it a
+ * broker that is well counts as slow: it gives way as a leader, and no partition has to do without
+ * it. The metadata has the count, so a new controller waits as long.
  */
 #pragma once
 

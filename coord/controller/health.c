@@ -118,12 +118,6 @@ static bool stands_alone(const struct health_view *v, const struct health_broker
     return 2 * spared > v->count - 1 && most_are_quicker(v, b, ms * 1000 / SLOW_FACTOR, true);
 }
 
-/* Such a broker stays failed over when its peers begin to hang, too. */
-static bool is_known_to_hang(const struct health_broker *b)
-{
-    return b->demoted == DEMOTION_STUCK && b->failed_over;
-}
-
 static bool is_slow(const struct health_view *v, const struct health_broker *b,
                     const struct health_folder *f, bool proved)
 {
@@ -144,9 +138,8 @@ static void folders_judge(const struct health_view *v, const struct health_broke
             find(out, DEMOTION_STUCK, bit, "the disk of the log folder " SLICE_FMT " is full",
                  SLICE_ARG(path));
         } else if (health_folder_hangs(f, v->stall_ms) &&
-                   (is_known_to_hang(b) ||
-                    stands_alone(v, b, f->stalled_ms, still_ms(f) < v->stall_ms))) {
-            out->fails_over = true;
+                   (b->hung || stands_alone(v, b, f->stalled_ms, still_ms(f) < v->stall_ms))) {
+            out->hangs = true;
             find(out, DEMOTION_STUCK, bit, "writes or syncs hang in the log folder " SLICE_FMT,
                  SLICE_ARG(path));
         } else if (is_slow(v, b, f, true)) {
@@ -167,12 +160,12 @@ static void metadata_judge(const struct health_view *v, const struct health_brok
                            struct health_verdict *out)
 {
     out->suspect |= b->log_behind_ms >= SUSPECT_MS;
-    if (out->fails_over)
+    if (out->hangs)
         out->stale = MAX(b->log_behind_ms, b->roles_behind_ms) >= v->stall_ms / 4;
     else
         out->stale = b->log_behind_ms >= v->stall_ms &&
                      (b->demoted == DEMOTION_STUCK || stands_alone(v, b, b->log_behind_ms, false));
-    out->fails_over |= out->stale;
+    out->fails_over = out->hangs || out->stale;
     if (out->stale)
         find(out, DEMOTION_STUCK, HEALTH_ALL_FOLDERS,
              "it does not receive or cannot store the metadata log");

@@ -22,6 +22,7 @@
 #define HEALTH_PINGS       32 /* losses are counted among so many pings */
 #define HEALTH_LOSSES      4  /* so many of them make a lossy link */
 #define HEALTH_SPANS       8  /* a standstill is remembered in so many parts of the stall time */
+#define HEALTH_FOLDER_BITS 64
 #define HEALTH_ALL_FOLDERS UINT64_MAX
 
 /* As in replication/replicas/folder_health.h. */
@@ -59,10 +60,10 @@ struct health_broker {
     int links_count;
     struct health_stood stood;
     enum demotion_kind demoted; /* as the metadata has it */
-    bool failed_over;           /* by the verdict on which that demotion rests */
-    int64_t active_ms;          /* for how long it has been active, with hellos in time */
-    int64_t log_behind_ms;      /* for how long it has applied none of the entries that it lacks */
-    int64_t roles_behind_ms;    /* the same for the roles of its replicas */
+    bool hung; /* that demotion rests on a hang, so peers that begin to hang do not excuse it */
+    int64_t active_ms;       /* for how long it has been active, with hellos in time */
+    int64_t log_behind_ms;   /* for how long it has applied none of the entries that it lacks */
+    int64_t roles_behind_ms; /* the same for the roles of its replicas */
 };
 
 /* The brokers that were heard lately. */
@@ -78,6 +79,7 @@ struct health_verdict {
     uint64_t found[DEMOTION_KINDS]; /* health_folder_bit() of the folders with each kind */
     uint64_t in_use;                /* the folders that have not failed */
 
+    bool hangs;      /* one of its folders does */
     bool stale;      /* it cannot learn that it has lost its roles, so it must be fenced */
     bool fails_over; /* followers may get nothing from it, so it cannot hand over */
     bool suspect;    /* all brokers shall measure often */
@@ -87,7 +89,7 @@ struct health_verdict {
 /* Folders from the 64th on share a bit. */
 static inline uint64_t health_folder_bit(int index)
 {
-    return (uint64_t)1 << (index < 63 ? index : 63);
+    return (uint64_t)1 << (index < HEALTH_FOLDER_BITS ? index : HEALTH_FOLDER_BITS - 1);
 }
 
 /* What stands still for this time is broken. A dead broker is fenced before that. */

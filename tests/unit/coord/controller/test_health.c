@@ -77,15 +77,25 @@ static void pass(struct world *w, int64_t ms)
     }
 }
 
-static int begin(void **state)
+static int begin_at(void **state, int level)
 {
     struct world *w = *state = calloc(1, sizeof(*w));
     w->d = (struct demotions){.session_timeout_ms = 1500, .judges_slowness = true};
     kit_init(&w->k);
-    kit_level(&w->k, LEVEL_NOW);
+    kit_level(&w->k, level);
     kit_brokers(&w->k, BROKERS);
     pass(w, 10000);
     return 0;
+}
+
+static int begin(void **state)
+{
+    return begin_at(state, LEVEL_NOW);
+}
+
+static int begin_older(void **state)
+{
+    return begin_at(state, LEVEL_DEMOTIONS);
 }
 
 static int end(void **state)
@@ -282,6 +292,18 @@ KIT_TEST(a_disk_that_hung_alone_stays_stuck_when_the_others_follow)
         w->of[1].hung_ms = w->now_ms; /* one sync has ended */
         demotions_begin(&w->d, w->now_ms);
     }
+}
+
+TEST_WITH(a_new_controller_keeps_a_hung_disk_stuck_before_the_upgrade_is_finished, begin_older, end)
+{
+    struct world *w = *state;
+    w->of[1].hung_ms = w->now_ms;
+    assert_string_equal(after(w, 2000), "stuck,,");
+    w->of[2].hung_ms = w->of[3].hung_ms = w->now_ms;
+    pass(w, 3000);
+    demotions_begin(&w->d, w->now_ms);
+    assert_string_equal(after(w, 20000), "stuck,,");
+    assert_false(broker(w, 1)->demotion.fails_over);
 }
 
 KIT_TEST(a_full_broker_that_applies_no_metadata_is_fenced_whatever_its_peers_do)
@@ -537,7 +559,39 @@ KIT_TEST(the_wait_of_one_folder_puts_off_no_demotion_of_the_others)
     w->of[1].full = false;
     w->of[2].cut_ms[1] = w->of[3].cut_ms[1] = w->now_ms;
     pass(w, 2000);
-    assert_int_equal(of_other_folder(w), DEMOTION_UNREACHED);
+    assert_true(demotion_fails_over(kit_image(&w->k), kit_uuid('T', 1), 1, 1));
+    assert_string_equal(after(w, DEMOTION_WAIT_MS - 2000), "unreached,,");
+}
+
+KIT_TEST(each_folder_waits_before_it_returns_also_with_a_new_controller)
+{
+    struct world *w = *state;
+    w->of[1] = (struct harm){.two_folders = true, .full = true};
+    for (int i = 0; i < 10; i++) {
+        w->of[1].second_full = true;
+        pass(w, 1000);
+        w->of[1].second_full = false;
+        if (i == 5)
+            demotions_begin(&w->d, w->now_ms);
+        pass(w, DEMOTION_WAIT_MS - STEP_MS);
+    }
+    assert_int_equal(w->commands, 1);
+    pass(w, 1000);
+    assert_int_equal(of_other_folder(w), DEMOTION_NONE);
+    assert_string_equal(after(w, 0), "stuck,,");
+}
+
+KIT_TEST(a_short_silence_makes_no_shared_hang_the_brokers_own)
+{
+    struct world *w = *state;
+    w->of[1] = (struct harm){.two_folders = true, .second_full = true};
+    w->of[1].hung_ms = w->of[2].hung_ms = w->of[3].hung_ms = w->now_ms;
+    pass(w, 3000);
+    w->of[2].cut_ms[1] = w->now_ms;
+    pass(w, 500);
+    w->of[2].cut_ms[1] = 0;
+    assert_string_equal(after(w, 3000), "stuck,,");
+    assert_int_equal(of_other_folder(w), DEMOTION_NONE);
 }
 
 KIT_TEST(a_folder_that_was_full_makes_no_shared_hang_the_brokers_own)
