@@ -1,5 +1,7 @@
 """Clients that watch continuously: nothing that they have seen may change or go back."""
 import collections
+import logging
+import re
 import threading
 import time
 
@@ -12,6 +14,18 @@ from raw.wire import Closed
 LATEST = -1
 
 
+class FollowerMistake(logging.Logger):
+    """Notices when librdkafka 2.16 takes a follower for the leader, as guarantees.md says. That
+    happens if metadata arrives while it changes to the follower. No error then leads it back."""
+    SIGN = re.compile(r"leader (\d+) unchanged, not migrating away from preferred replica \1$")
+    is_made = False
+
+    def handle(self, record):
+        self.is_made |= bool(self.SIGN.search(record.getMessage()))
+        if record.levelno >= logging.CRITICAL:
+            super().handle(record)
+
+
 class Tail(threading.Thread):
     """Reads a topic from the beginning, without a group. All that it receives is replicated."""
 
@@ -20,18 +34,28 @@ class Tail(threading.Thread):
         super().__init__(name=f"tail of {topic}", daemon=True)
         self.seen, self.wrong = [], []
         self.stopping = threading.Event()
-        self.consumer = Consumer({
+        self.settings = {
             "bootstrap.servers": bootstrap, "group.id": "tail", "enable.auto.commit": False,
-            "auto.offset.reset": reset, "check.crcs": True, "log_level": 2,
+            "auto.offset.reset": reset, "check.crcs": True, "debug": "topic",
             "client.rack": f"rack-{len(topic) % 3 + 1}",
             "reconnect.backoff.ms": 20,
             "reconnect.backoff.max.ms": 200, "socket.timeout.ms": 3000,
-            "topic.metadata.refresh.interval.ms": 1000})
-        self.consumer.assign([TopicPartition(topic, p, 0) for p in range(partitions)])
+            "topic.metadata.refresh.interval.ms": 1000}
+        self._begin_at([TopicPartition(topic, p, 0) for p in range(partitions)])
+
+    def _begin_at(self, positions):
+        self.mistake = FollowerMistake(self.name)
+        self.consumer = Consumer({**self.settings, "logger": self.mistake})
+        self.consumer.assign(positions)
 
     def run(self):
         next_offsets = collections.Counter()
         while not self.stopping.is_set():
+            if self.mistake.is_made:
+                positions = [TopicPartition(p.topic, p.partition, next_offsets[p.partition])
+                             for p in self.consumer.assignment()]
+                self.consumer.close()
+                self._begin_at(positions)
             for message in self.consumer.consume(500, 0.1):
                 if message.error() is None:
                     self._take(message, next_offsets)
