@@ -74,6 +74,19 @@ static enum log_producer_check refuse(enum error_code code, enum error_code *err
     return PRODUCER_REFUSED;
 }
 
+/* Whether the batch has sequence numbers of a transaction that has ended. In an abort, librdkafka
+ * drops a batch that waits for its retry, and gives its numbers to other records. If those counted
+ * as duplicates, their transaction would commit without them. */
+static bool reuses_ended_txn(const struct producer *p, const struct batch_header *batch)
+{
+    int64_t open_offset = p->txn_first_offset >= 0 ? p->txn_first_offset : INT64_MAX;
+    FOR_EACH (known, p->batches, p->batches_count)
+        if (known->base_offset < open_offset &&
+            sequences_behind(known->last_sequence, batch->base_sequence) < SEQUENCES / 2)
+            return true;
+    return false;
+}
+
 enum log_producer_check producers_check(const struct producers *ps,
                                         const struct batch_header *batch, enum error_code *err,
                                         int64_t *base_offset, int64_t *append_time_ms)
@@ -100,6 +113,9 @@ enum log_producer_check producers_check(const struct producers *ps,
             return refuse(ERR_OUT_OF_ORDER_SEQUENCE_NUMBER, err);
         return PRODUCER_OK;
     }
+    bool is_next = sequences_behind(batch->base_sequence, last->last_sequence) == 1;
+    if (!is_next && batch_is_transactional(batch) && reuses_ended_txn(p, batch))
+        return refuse(ERR_OUT_OF_ORDER_SEQUENCE_NUMBER, err);
     int32_t last_sequence = batch_last_sequence(batch);
     FOR_EACH (known, p->batches, p->batches_count) {
         if (known->first_sequence == batch->base_sequence &&
@@ -110,7 +126,7 @@ enum log_producer_check producers_check(const struct producers *ps,
             return PRODUCER_DUPLICATE;
         }
     }
-    if (sequences_behind(batch->base_sequence, last->last_sequence) == 1)
+    if (is_next)
         return PRODUCER_OK;
 
     /* The batch is older than the last five. The client may count it as done only if it is really

@@ -1,10 +1,12 @@
 #include "log_fixture.h"
 
 static struct producers ps;
+static int16_t attributes; /* of all batches */
 
 static int setup(void **state)
 {
     ps = (struct producers){0};
+    attributes = 0;
     return folder_setup(state);
 }
 
@@ -18,6 +20,7 @@ static struct batch_header batch(int16_t epoch, int32_t sequence, int32_t record
 {
     return (struct batch_header){.producer_id = 9,
                                  .producer_epoch = epoch,
+                                 .attributes = attributes,
                                  .base_sequence = sequence,
                                  .records_count = records,
                                  .last_offset_delta = records - 1,
@@ -80,6 +83,32 @@ PRODUCERS_TEST(what_was_never_seen_is_not_called_a_duplicate)
     add(0, 60, 10, 110);
     assert_int_equal(check(0, 40, 10), OUT_OF_ORDER);
     assert_int_equal(check(0, 50, 5), DUPLICATE);
+}
+
+PRODUCERS_TEST(only_the_open_transaction_has_duplicates_also_after_a_restart)
+{
+    char path[512];
+    struct aborted_txn aborted;
+    snprintf(path, sizeof(path), "%s/00000000000000000121.snapshot", test_folder);
+    attributes = BATCH_TRANSACTIONAL;
+    add(0, 0, 10, 100);
+    assert_int_equal(check(0, 0, 10), 100);
+    struct batch_header marker = batch(0, -1, 1, 110);
+    assert_true(producers_end_txn(&ps, &marker, &(struct control_record){.type = CONTROL_ABORT},
+                                  1000, &aborted));
+    assert_int_equal(check(0, 0, 10), OUT_OF_ORDER);
+    assert_int_equal(check(0, 0, 5), OUT_OF_ORDER);
+    assert_int_equal(check(0, 10, 10), OK);
+    add(0, 10, 10, 111);
+    for (int restarts = 0; restarts < 2; restarts++) {
+        assert_int_equal(check(0, 0, 10), OUT_OF_ORDER);
+        assert_int_equal(check(0, 9, 5), OUT_OF_ORDER);
+        assert_int_equal(check(0, 10, 10), 111);
+        assert_int_equal(check(0, 10, 5), DUPLICATE);
+        assert_int_equal(check(0, 20, 5), OK);
+        assert_int_equal(producers_store(&ps, &faults.fs, path), 0);
+        assert_int_equal(producers_load(&ps, &faults.fs, path), 0);
+    }
 }
 
 PRODUCERS_TEST(sequences_wrap_at_two_to_the_31)
