@@ -204,8 +204,8 @@ static uint64_t folders_meant(struct watched *w, const struct health_verdict *v,
     uint64_t slow = v->found[DEMOTION_SLOW];
     uint64_t worse = v->found[DEMOTION_UNREACHED] | v->found[DEMOTION_STUCK];
     uint64_t meant = folders_hold(w, w->on_trial ? worse : worse | slow, now_ms);
-    if (v->kind ==
-        DEMOTION_NONE) /* listed during their trial, so that the demotion need not wait */
+    /* Slow folders are listed during their trial, so that the demotion need not wait. */
+    if (v->kind == DEMOTION_NONE)
         meant |= slow;
     return (v->in_use & ~meant) != 0 ? meant : 0;
 }
