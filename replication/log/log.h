@@ -304,7 +304,7 @@ enum log_producer_check {
  *   old producer epoch                 ERR_INVALID_PRODUCER_EPOCH
  *   one of the last five batches       PRODUCER_DUPLICATE, with its first offset
  *   an older batch                     ERR_DUPLICATE_SEQUENCE_NUMBER
- *   a batch of an ended transaction    ERR_OUT_OF_ORDER_SEQUENCE_NUMBER, unlike in Kafka
+ *   either, if its transaction ended   ERR_UNKNOWN_PRODUCER_ID while known; not in Kafka
  *   new producer epoch                 must start with sequence number 0
  * Sequence numbers go from 2^31 - 1 back to 0. */
 enum log_producer_check log_check_producer(struct log *log, const struct batch_header *batch,

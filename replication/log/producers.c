@@ -115,7 +115,7 @@ enum log_producer_check producers_check(const struct producers *ps,
     }
     bool is_next = sequences_behind(batch->base_sequence, last->last_sequence) == 1;
     if (!is_next && batch_is_transactional(batch) && reuses_ended_txn(p, batch))
-        return refuse(ERR_OUT_OF_ORDER_SEQUENCE_NUMBER, err);
+        return refuse(ERR_UNKNOWN_PRODUCER_ID, err); /* it aborts, and takes a new epoch */
     int32_t last_sequence = batch_last_sequence(batch);
     FOR_EACH (known, p->batches, p->batches_count) {
         if (known->first_sequence == batch->base_sequence &&

@@ -167,7 +167,7 @@ static void log_start_fill(struct replica *r, enum error_code err,
 {
     if (err != ERR_INVALID_RECORD && err != ERR_INVALID_TIMESTAMP &&
         err != ERR_OUT_OF_ORDER_SEQUENCE_NUMBER && err != ERR_INVALID_PRODUCER_EPOCH &&
-        err != ERR_INVALID_TXN_STATE)
+        err != ERR_INVALID_TXN_STATE && err != ERR_UNKNOWN_PRODUCER_ID)
         return;
     struct replica_view view = replica_view(r);
     out->log_start_offset = view.online ? view.log_start_offset : -1;

@@ -53,6 +53,7 @@ static int64_t check(int16_t epoch, int32_t sequence, int32_t records)
 #define OK           (-100)
 #define OUT_OF_ORDER (-1 - ERR_OUT_OF_ORDER_SEQUENCE_NUMBER)
 #define DUPLICATE    (-1 - ERR_DUPLICATE_SEQUENCE_NUMBER)
+#define REUSED       (-1 - ERR_UNKNOWN_PRODUCER_ID)
 #define OLD_EPOCH    (-1 - ERR_INVALID_PRODUCER_EPOCH)
 
 #define PRODUCERS_TEST(name) TEST_WITH(name, setup, teardown)
@@ -96,13 +97,13 @@ PRODUCERS_TEST(only_the_open_transaction_has_duplicates_also_after_a_restart)
     struct batch_header marker = batch(0, -1, 1, 110);
     assert_true(producers_end_txn(&ps, &marker, &(struct control_record){.type = CONTROL_ABORT},
                                   1000, &aborted));
-    assert_int_equal(check(0, 0, 10), OUT_OF_ORDER);
-    assert_int_equal(check(0, 0, 5), OUT_OF_ORDER);
+    assert_int_equal(check(0, 0, 10), REUSED);
+    assert_int_equal(check(0, 0, 5), REUSED);
     assert_int_equal(check(0, 10, 10), OK);
     add(0, 10, 10, 111);
     for (int restarts = 0; restarts < 2; restarts++) {
-        assert_int_equal(check(0, 0, 10), OUT_OF_ORDER);
-        assert_int_equal(check(0, 9, 5), OUT_OF_ORDER);
+        assert_int_equal(check(0, 0, 10), REUSED);
+        assert_int_equal(check(0, 9, 5), REUSED);
         assert_int_equal(check(0, 10, 10), 111);
         assert_int_equal(check(0, 10, 5), DUPLICATE);
         assert_int_equal(check(0, 20, 5), OK);
