@@ -44,9 +44,12 @@ static int64_t still_ms(const struct health_folder *f)
     return MIN(f->stalled_ms, f->sync_age_ms);
 }
 
+/* The time of the folder's quickest recent sync, or of a standstill that is slow by itself. A busy
+ * folder nearly always has a sync under way, and that must not hide a slow disk of its peer. */
 static int64_t cost_us(const struct health_folder *f)
 {
-    return MAX(f->sync_us, still_ms(f) * 1000);
+    int64_t still_us = still_ms(f) * 1000;
+    return MAX(f->sync_us, still_us >= SLOW_US ? still_us : 0);
 }
 
 /* Nothing waits for a failed folder. */

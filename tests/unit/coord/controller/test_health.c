@@ -450,6 +450,17 @@ KIT_TEST(single_measurements_neither_hide_slowness_nor_prolong_it)
     assert_string_equal(after(w, 0), ",,");
 }
 
+KIT_TEST(syncs_that_are_under_way_on_busy_peers_hide_no_slow_disk)
+{
+    struct world *w = *state;
+    w->of[1].sync_us = 50000;
+    for (int i = 0; i < 240; i++) {
+        w->of[2].hung_ms = w->of[3].hung_ms = 0;
+        w->of[2 + i % 2].hung_ms = w->now_ms + STEP_MS - i % 25; /* 0 to 24 ms at its report */
+        assert_string_equal(after(w, STEP_MS), i < 11 ? ",," : "slow,,");
+    }
+}
+
 KIT_TEST(a_disk_that_is_slow_most_of_the_time_stays_demoted)
 {
     struct world *w = *state;

@@ -116,6 +116,19 @@ TEST(a_slow_disk_takes_25_ms_whether_it_is_demoted_or_not)
     assert_int_equal(judged(&m).kind, DEMOTION_NONE);
 }
 
+TEST(a_running_sync_counts_from_25_ms_on_for_a_broker_and_its_peers_alike)
+{
+    struct moment m;
+    all_well(&m, 3);
+    hang(&m.folders[0][0], 24);
+    hang(&m.folders[1][0], 24);
+    assert_int_equal(judged(&m).kind, DEMOTION_NONE);
+    hang(&m.folders[0][0], 25);
+    assert_int_equal(judged(&m).kind, DEMOTION_SLOW);
+    hang(&m.folders[1][0], 25);
+    assert_int_equal(judged(&m).kind, DEMOTION_NONE);
+}
+
 TEST(a_short_standstill_makes_all_brokers_measure)
 {
     struct moment m;
