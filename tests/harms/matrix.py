@@ -5,6 +5,7 @@ import fnmatch
 import os
 import pathlib
 import random
+import re
 import shutil
 import subprocess
 import sys
@@ -16,6 +17,8 @@ from surroundings import disks_work
 
 HERE = pathlib.Path(__file__).resolve().parent
 OWN_NETWORK = HERE.parent / "lib" / "own_network"
+ROUTINE = re.compile(r"Z INFO |WARN descriptors: fewer|manual=docs/security\.md")
+LOG_LINES = 10  # of each node; CI cuts a long output
 
 
 def lacking():
@@ -33,6 +36,16 @@ def sample(names, seed):
     return list(drawn.values())
 
 
+def warnings_of(folder):
+    """Returns the last warnings and errors of each node, without those that every start logs."""
+    text = ""
+    for log in sorted(folder.glob("node-*/log")):
+        lines = [line for line in log.read_text(errors="replace").splitlines()
+                 if not ROUTINE.search(line)]
+        text += "".join(f"    {log.parent.name}: {line}\n" for line in lines[-LOG_LINES:])
+    return text
+
+
 def passes(name, args):
     folder, begin_s = pathlib.Path(tempfile.mkdtemp(prefix="harms-")), time.monotonic()
     done = subprocess.run(
@@ -41,10 +54,11 @@ def passes(name, args):
     result = f"{name} {'FAILED' if done.returncode else 'passed'}"
     result += f" in {time.monotonic() - begin_s:.0f} s"
     if done.returncode or args.keep:
-        result += f"; the logs are {folder}/node-*/log"
+        warnings = warnings_of(folder) if done.returncode else ""
+        result = f"{done.stdout or ''}{warnings}{result}; the logs are {folder}/node-*/log\n"
     else:
         shutil.rmtree(folder)
-    print(f"{done.stdout or ''}{result}\n", flush=True)
+    print(f"{result}\n", end="", flush=True)
     return done.returncode == 0
 
 
@@ -55,7 +69,7 @@ def main():
     parser.add_argument("--sample", action="store_true", help="each harm once; the seed draws")
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--jobs", type=int, default=1, help="cells at a time")
-    parser.add_argument("--keep", action="store_true", help="keep the logs of passed cells too")
+    parser.add_argument("--keep", action="store_true", help="keep steps and logs of passed cells")
     parser.add_argument("--binary", required=True)
     args = parser.parse_args()
     names = [name for pattern in args.cells
