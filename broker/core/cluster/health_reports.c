@@ -9,6 +9,7 @@
 #include "proto/base/logging.h"
 #include "proto/base/mutant_world.h"
 #include "replication/replicas/folder_health.h"
+#include "replication/replicas/writer.h"
 
 #define PROBE_MS 200
 
@@ -59,6 +60,10 @@ static void folders_watch(struct health_reports *h, int64_t now_ms)
         health_standstill_note(&h->stood, &times, stall_ms, now_ms);
         if (health_folder_hangs(&times, stall_ms))
             troubles_set(t, TROUBLE_SYNCS, -1, f.path, "writes or syncs hang");
+        else if (!f.failed && writer_counts(h->parts->replicas, i)->of[JOURNAL_FAILED] != 0)
+            troubles_set(t, TROUBLE_SYNCS, -1, f.path,
+                         "its journal has failed, so each partition is synced separately. "
+                         "Check the disk, and restart the node");
         else
             troubles_clear(t, TROUBLE_SYNCS, -1, f.path);
         /* A lone broker gets no advice. The probe tells one large sync from a hung disk. */
