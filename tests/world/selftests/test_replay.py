@@ -5,6 +5,7 @@ import re
 import shutil
 import subprocess
 import sys
+import types
 
 import pytest
 
@@ -49,3 +50,24 @@ def test_what_would_run_something_else_is_refused(words, said, capsys):
     with pytest.raises(SystemExit):
         runner.parse([*words.split(), "--binary", sys.executable])
     assert said in capsys.readouterr().err.splitlines()[-1]
+
+
+def test_hours_runs_fresh_seeds_until_the_time_is_over(
+        monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]) -> None:
+    """No seed is really played: a fresh one could have a finding, and CI must be repeatable."""
+    played: list[int] = []
+
+    def play(_: runner.Runner, seed: int, only: list[int] | None) -> runner.Result:
+        played.append(seed)
+        return runner.Result(seed, only, [])
+
+    def now_s() -> int:
+        return 10**9 + 25 * 60 * len(played)
+
+    monkeypatch.setattr(runner.Runner, "play", play)
+    monkeypatch.setattr(runner, "time", types.SimpleNamespace(time=now_s, monotonic=now_s))
+    monkeypatch.setattr(sys, "argv", ["run", "--hours=2", "--jobs=1", "--binary", sys.executable])
+    for _ in range(2):
+        assert runner.main() == 0
+        assert "seeds: 5; with findings: none" in capsys.readouterr().out
+    assert len(set(played)) == 10
