@@ -31,6 +31,14 @@ def slow_sync_ns(choice: float) -> int:
     return between(28 * MS, 64 * MS, choice)
 
 
+def loses_one_in(choice: float) -> int:
+    return between(4, 40, choice)
+
+
+def failing_syncs(choice: float) -> int:
+    return 1 if choice < 0.5 else 1 << 30
+
+
 class Harms:
     """The links, disks and clocks are always those of the plan, plus the present harms. The links
     between two clusters are left alone."""
@@ -99,7 +107,7 @@ class Harms:
             back.closed_port = back.closed_port or BROKER_PORT
         for link in out, back:
             if harm.kind == "lossy":
-                link.loses_one_in = between(4, 40, harm.choice)
+                link.loses_one_in = loses_one_in(harm.choice)
             elif harm.kind == "thin":
                 link.bytes_per_s = thin_bytes_per_s(harm.choice)
             elif harm.kind == "far":
@@ -118,7 +126,7 @@ class Harms:
         elif harm.kind == "pause":
             node.pause(True)
         elif harm.kind == "eio":
-            node.host.disks[harm.other].failing_syncs = 1 if harm.choice < 0.5 else 1 << 30
+            node.host.disks[harm.other].failing_syncs = failing_syncs(harm.choice)
         elif harm.kind == "full":
             self.full[node.id, harm.other] = node.host.disks[harm.other].used_bytes
 
@@ -158,7 +166,7 @@ def describe(harm: Harm) -> str:
         "clock": f", {WRONG_BY_S[int(harm.choice * len(WRONG_BY_S))]:+} s",
         "slow": f", {slow_sync_ns(harm.choice) // MS} ms",
         "thin": f", {thin_bytes_per_s(harm.choice) // 1000} kB/s",
-        "lossy": f", one packet in {between(4, 40, harm.choice)}",
+        "lossy": f", one packet in {loses_one_in(harm.choice)}",
         "cut": f", to node {harm.other}",
         "oneway": f", from node {harm.other}",
         **dict.fromkeys(DISKS, f", disk {harm.other}")}

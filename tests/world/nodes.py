@@ -122,17 +122,17 @@ class Node:
         self.started_at = time.monotonic()
         in_thread(self.story, functools.partial(self._watch, process))
 
-    def _log_since_start(self) -> str:
+    def log_since_start(self) -> str:
         return self.log.read_text(errors="replace").rpartition("the defaults follow")[2]
 
     def has_started_without_room(self) -> bool:
         return any("cannot read a log folder" in line and "No space left" in line
-                   for line in self._log_since_start().splitlines())
+                   for line in self.log_since_start().splitlines())
 
     def _has_given_up(self, status: int | None) -> bool:
         """A node may give up, but not crash, if the disk with its metadata fails a sync. With a
         full disk it goes on, unless that fills while it starts."""
-        since, since_start = self.started_at, self._log_since_start()
+        since, since_start = self.started_at, self.log_since_start()
         return not judge.is_crash(status, self.last_words()) and any(
             harm.kind == "eio" and harm.other == 0 and harm.overlaps(since, time.monotonic())
             or harm.kind == "full" and harm.began_at >= since and "node: started" not in since_start

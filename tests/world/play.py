@@ -82,7 +82,7 @@ class Play:
     def _play(self, act: Act) -> None:
         """The controller comes first more often than by chance."""
         if act.name == "lone":  # so that all that is reported comes from its harm
-            truth.await_ready(self.cluster)
+            truth.await_no_reports(self.cluster)
         rng = random.Random(act.choice)
         order = rng.sample(self.cluster.members, len(self.cluster.members))
         if rng.random() < 0.3:
@@ -136,8 +136,7 @@ class Play:
             return
         with self.harms.doing(step.kind, node, other.id, step.choice) as harm:
             if act.name == "lone":
-                time.sleep(truth.TOLD_S)
-                truth.check_reported(self.cluster, harm)
+                truth.check_reported(self.cluster, self.watch, harm)
             time.sleep(max(0, harm.began_at + step.lasts_s - time.monotonic()))
             if step.lasts_s == WHILE_WORK_LASTS:
                 work_done.wait()

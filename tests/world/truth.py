@@ -1,16 +1,14 @@
 """Compares what `cluster status`, `doctor` and the probes say with what the world knows."""
-import re
 import socket
+import time
 
-from nodes import HTTP_PORT, Cluster
-from story import Harm
-from watch import until
+from claims import COMMANDS, STATUS, TOLD_S, Known, Said, contradictions, promise_of
+from harms import describe, failing_syncs, loses_one_in, slow_sync_ns
+from nodes import HTTP_PORT, Cluster, Node
+from story import Harm, Partition
+from watch import LOOK_S, Watch, until
 
-TOLD_S = 6.5  # so long after a harm has begun, it must be reported
 FORGOTTEN_S = 120  # so long after the cluster is whole again, nothing may be reported
-
-GONE = ("kill", "power", "stop", "pause", "isolate", "deaf", "closed")  # it is no broker any more
-HALF_BROKEN = ("hang", "freeze", "full", "mute", "unreached")
 
 
 def probe(address: str, name: str) -> int | None:
@@ -24,31 +22,63 @@ def probe(address: str, name: str) -> int | None:
         return None
 
 
-def _expect_probe(cluster: Cluster, node: int, name: str, expected: int, harm: Harm) -> None:
-    if (status := probe(cluster.place.address(node), name)) != expected:
-        cluster.story.find("truth", f"/{name} of node {node} says {status} beside the harm "
-                                    f"{harm.kind} of node {harm.node}")
+def _isrs_without(watch: Watch, asked: int, nodes: tuple[int, ...]) -> set[tuple[int, Partition]]:
+    view = watch.view(asked)
+    return {(node, name) for name, state in (view.partitions if view else {}).items()
+            for node in nodes if node in state.replicas and node not in state.in_sync}
 
 
-def check_reported(cluster: Cluster, harm: Harm) -> None:
-    """The harm is the only one, and has lasted for TOLD_S."""
-    well = cluster.well()
-    for node in well if harm.kind in (*GONE, *HALF_BROKEN) else []:
-        _expect_probe(cluster, node, "readyz", 200, harm)
-    if harm.kind in ("isolate", "deaf", "closed", *HALF_BROKEN):
-        _expect_probe(cluster, harm.node, "livez", 200, harm)
-        if harm.kind not in ("hang", "freeze", "full") or cluster.plan.disks == 1:
-            _expect_probe(cluster, harm.node, "readyz", 503, harm)
-    if harm.kind not in (*GONE, *HALF_BROKEN):
-        return
-    names_it = re.compile(rf"(?im)\b(broker|node)s? (\d+, )*(\d+ and )?{harm.node}\b"
-                          rf"|^ +{harm.node}  (?!up )"  # or its row in a table
-                          )
-    for words in ("doctor",), ("cluster", "status"):
-        outcome = cluster.run(*words, at=well[:1], limit_s=60)
-        if outcome.status != 1 or not names_it.search(outcome.text):
-            cluster.story.find("truth", f"`millrace {' '.join(words)}` has status {outcome.status} "
-                               f"beside the harm {harm.kind} of node {harm.node}:\n{outcome.text}")
+def _has_lasting_error(node: Node, harm: Harm) -> bool:
+    """The disk's syncs keep failing, or the node has given something up after one failure. A file
+    that is simply written again, such as a checkpoint, leaves nothing to report."""
+    return 0 < node.host.disks[harm.other].failing_syncs < failing_syncs(harm.choice) or any(
+        " ERROR " in line and "Input/output error" in line
+        for line in node.log_since_start().splitlines())
+
+
+def _look(cluster: Cluster, watch: Watch, harm: Harm, has_disk_error: bool) -> tuple[Known, Said]:
+    """The commands take time. Only what was true before and after them counts as known."""
+    nodes = [cluster.nodes[number] for number in cluster.members]
+    asked = next(node.id for node in nodes if node.id not in harm.nodes())
+    missing = _isrs_without(watch, asked, harm.nodes())
+    live, ready = ({node.id: probe(cluster.place.address(node.id), name) for node in nodes
+                    if node.process and not node.is_paused} for name in ("livez", "readyz"))
+    said = Said(live, ready, {command: cluster.run(*command.split(), at=[asked], limit_s=60)
+                              for command in COMMANDS})
+    missing &= _isrs_without(watch, asked, harm.nodes())
+    running = {node.id for node in nodes
+               if node.process and not node.is_paused and node.started_at <= harm.began_at}
+    strength = {"slow": slow_sync_ns(harm.choice) / 1e6, "lossy": 1 / loses_one_in(harm.choice),
+                "eio": has_disk_error and harm.node in running}.get(harm.kind, 0)
+    return Known(set(cluster.members), set(harm.nodes()), running,
+                 {node for node, _ in missing} & running,
+                 promise_of(cluster.plan, harm.kind, strength)), said
+
+
+def check_reported(cluster: Cluster, watch: Watch, harm: Harm) -> None:
+    """The harm is the only one, and has just begun. It lasts until this function returns."""
+    began_at = time.monotonic()
+    time.sleep(TOLD_S / 2)  # a disk fails only at its next sync, and the report needs time as well
+    has_disk_error = harm.kind == "eio" and _has_lasting_error(cluster.nodes[harm.node], harm)
+    time.sleep(TOLD_S / 2)
+    while True:
+        after_s = round(time.monotonic() - began_at, 1)
+        known, said = _look(cluster, watch, harm, has_disk_error)
+        wrong = list(contradictions(known, said))
+        if not wrong or after_s >= known.promise.within_s:
+            break
+        time.sleep(LOOK_S)
+    cluster.story.tell(f"the reports after {after_s:.1f} s are checked: {describe(harm)}")
+    for text in wrong:
+        cluster.story.find("truth", f"{after_s:.1f} s into the harm ({describe(harm)}), {text}")
+
+
+def await_no_reports(cluster: Cluster) -> None:
+    """A broker is ready before its demotion ends, so the probes alone do not tell."""
+    await_ready(cluster)
+    if cluster.story.harms and not until(
+            lambda: cluster.run(*STATUS.split(), at=cluster.members).status == 0, FORGOTTEN_S, 2.5):
+        cluster.story.find("truth", f"all is well, but `millrace {STATUS}` reports a problem")
 
 
 def await_ready(cluster: Cluster) -> None:

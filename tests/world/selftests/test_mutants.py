@@ -91,6 +91,11 @@ def test_a_mutant_is_found(mutant, tmp_path):
     pytest.fail(f"none of {SEEDS_MAX} seeds broke one of the rules {rules}")
 
 
+def test_a_false_probe_is_found_beside_a_link_that_works_one_way(tmp_path: pathlib.Path) -> None:
+    result = runner_of("READY_WHILE_DEMOTED", tmp_path).play(next(seeds(lone("oneway"))).seed, [1])
+    assert result.rules() == ["truth"] and "/readyz of no harmed node" in result.findings[0][1]
+
+
 def test_a_finding_is_shortened_to_its_cause_and_its_command_replays_it(tmp_path):
     def is_cause(step):
         return step.kind == "clock" and step.choice < 1 / 3 and step.lasts_s > 2

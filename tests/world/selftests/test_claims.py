@@ -1,0 +1,56 @@
+"""The rule of truth, on reports made by hand. Of the nodes 1, 2 and 3, node 3 has the harm."""
+from dataclasses import replace
+
+import pytest
+
+from claims import DOCTOR, STATUS, Known, Said, contradictions, promise_of
+from plan import PASSING, draw
+
+PLAN = replace(draw(1), hardware="cloud", disks=1)
+ALL_200 = {1: 200, 2: 200, 3: 200}
+CONTENT = (0, "ok    broker 3 answers\n     3  up    kafka3:9092")
+DEMOTED = "BAD   broker 3 is demoted: broker 1 cannot reach it"
+WELL = Said(ALL_200, ALL_200, {DOCTOR: CONTENT, STATUS: CONTENT})
+
+
+def known(kind: str, strength: float = 0) -> Known:
+    return Known({1, 2, 3}, {3}, {1, 2, 3}, set(), promise_of(PLAN, kind, strength))
+
+
+def says(output: str, status: int | None = 1, ready: int = 200) -> Said:
+    return Said(ALL_200, ALL_200 | {3: ready}, {DOCTOR: (status, output)})
+
+
+@pytest.mark.parametrize("facts, said, finding", [
+    (known("far"), WELL, ""),
+    (known("far"), says(DEMOTED), "wrongly says"),
+    (known("far"), says("", status=None), "has status None"),
+    (known("thin")._replace(out_of_sync={3}), WELL, "does not name node 3"),
+    (known("slow", 20), WELL, ""),
+    (known("slow", 40), WELL, "`millrace cluster status` names no harmed node"),
+    (known("slow", 40), says(CONTENT[1]), "names no harmed node"),
+    (known("slow", 40), says(DEMOTED), ""),
+    (known("slow", 40), says(DEMOTED, status=0), "has status 0"),
+    (known("slow", 40), says(DEMOTED, ready=503), "/readyz of node 3"),
+    (known("slow", 40), says("     3  down  -"), "wrongly says"),
+    (known("lossy", 0.05), WELL, ""),
+    (known("lossy", 0.2), WELL, "names no harmed node"),
+    (known("oneway"), says(DEMOTED, ready=503), ""),
+    (known("oneway"), says(DEMOTED), "/readyz of no harmed node"),
+    (known("eio", 1), WELL, "names no harmed node"),
+    (known("clock"), WELL, "`millrace doctor` names no harmed node")])
+def test_the_harmed_node_is_reported_as_promised(facts: Known, said: Said, finding: str) -> None:
+    found = "\n".join(contradictions(facts, said))
+    assert finding in found if finding else not found
+
+
+@pytest.mark.parametrize("said, finding", [
+    (WELL._replace(live=ALL_200 | {3: 503}), "/livez of node 3"),
+    (WELL._replace(ready=ALL_200 | {1: 503}), "/readyz of node 1"),
+    (says("problem: broker 1 is demoted: it cannot reach broker 3"), "wrongly says"),
+    (says("BAD   broker 2 is fenced, although kafka2:9092 answers"), "wrongly says"),
+    (says("BAD   node 1 cannot reach the broker port of node 2"), "wrongly says"),
+    (says("     2  unreachable  kafka2:9092"), "wrongly says")])
+def test_no_kind_of_harm_excuses_these_reports(said: Said, finding: str) -> None:
+    for kind in PASSING:
+        assert finding in "\n".join(contradictions(known(kind), said)), kind
