@@ -66,7 +66,7 @@ def _named(problem: str) -> set[int]:
 
 def _is_false(known: Known, problem: str) -> bool:
     if not (state := STATE.match(problem)):
-        return bool(named := _named(problem)) and not named & known.harmed
+        return bool(named := _named(problem)) and named <= known.members - known.harmed
     if int(state[1]) not in known.harmed:
         return True
     promise = known.promise

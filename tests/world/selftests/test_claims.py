@@ -23,6 +23,7 @@ def says(output: str, status: int | None = 1, ready: int = 200) -> Said:
 
 @pytest.mark.parametrize("facts, said, finding", [
     (known("far"), WELL, ""),
+    (known("far"), says("BAD   node 1 cannot reach node 4"), ""),  # 4 was drained and stopped
     (known("far"), says(DEMOTED), "wrongly says"),
     (known("far"), says("", status=None), "has status None"),
     (known("thin")._replace(out_of_sync={3}), WELL, "does not name node 3"),
