@@ -9,6 +9,7 @@ packages of `deploy/install --tests`.
 Only the program is built before the first test. The rest of each build is a test, `build_NAME`, for
 which the others wait. So the compiler works while tests with nodes wait for their timers.
 """
+import os
 import pathlib
 import re
 import sys
@@ -16,6 +17,7 @@ import sys
 import long_tests
 import sanitized
 from ctests import Test, adding, names_of, setting, tests_of
+from places import placing
 
 # The main tests. Any other test runs only with --all, or when it is asked for.
 MAIN = ("unit_.*", "sim(_[a-z]+)?_seeds", "sim_files", "sim.*_(found|known_to_fail)_.*",
@@ -52,17 +54,16 @@ def expected_s(tests):
     return found
 
 
-def building(build, chosen):
-    """The tests that finish the builds, one at a time, and the lines that make others wait."""
-    waiting = [test for test in chosen if test.build != "gcc" or not ONLY_NODES & {*test.labels}]
+def builds_for(build, waiting):
+    """The tests that finish the builds, one at a time. Their compilers let other tests go first."""
     for order, (name, targets) in enumerate(TARGETS.items()):
         if any(test.name.startswith(f"{name}_unit_") for test in waiting):
             targets += " unit_tests"
         if any(test.build == name for test in waiting):
-            yield adding(Test(f"build_{name}", ["ninja", "-C", build / name, *targets.split()], [],
-                              {"FIXTURES_SETUP": name, "RESOURCE_LOCK": "compiler", "TIMEOUT": 3600,
-                               "COST": 100000 - order}))
-    yield from (setting(test.name, {"FIXTURES_REQUIRED": test.build}) for test in waiting)
+            command = ["nice", "-n", "5", "ninja", "-C", build / name, *targets.split()]
+            yield Test(f"build_{name}", command, ["build"],
+                       {"FIXTURES_SETUP": name, "RESOURCE_LOCK": "compiler", "TIMEOUT": 3600,
+                        "COST": 100000 - order})
 
 
 def choose(build, scope, arguments, tests):
@@ -98,8 +99,13 @@ def main():
                     *(setting(name, {"COST": cost}) for name, cost in expected_s(tests).items())])
     file.write_text(text)
     chosen = choose(build, scope, arguments, tests)
-    file.write_text("".join([text, *building(build, chosen),
-                             *(setting(test.name, {"LABELS": "chosen"}) for test in chosen)]))
+    waiting = [test for test in chosen if test.build != "gcc" or not ONLY_NODES & {*test.labels}]
+    builds = list(builds_for(build, waiting))
+    file.write_text("".join([
+        text, *map(adding, builds),
+        *(setting(test.name, {"FIXTURES_REQUIRED": test.build}) for test in waiting),
+        *(setting(test.name, {"LABELS": "chosen"}) for test in chosen),
+        placing(build, builds + chosen, len(os.sched_getaffinity(0)))]))
     print(*needs(chosen))
 
 

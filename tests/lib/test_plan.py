@@ -12,6 +12,7 @@ import plan
 import sanitized
 import summary
 from ctests import Test, adding, names_of
+from places import placing
 
 GCC = pathlib.Path(sys.argv.pop(1)).resolve()
 PLACES = 4  # on two cores
@@ -78,6 +79,28 @@ class Plan(unittest.TestCase):
 
     def test_main_tests_fit_their_time(self):
         self.assertLess(self.expected_s(filter(plan.is_main, self.tests)), MAIN_S_MAX)
+
+
+class Places(unittest.TestCase):
+    def first_started(self, tests, cores):
+        """The tests that ctest starts before one has ended."""
+        folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        tests = [Test(name, ["true"], [name.partition("_")[0]],
+                      {"COST": len(tests) - at, "PROCESSORS": count})
+                 for at, (name, count) in enumerate(tests.items())]
+        (folder / "CTestTestfile.cmake").write_text(
+            "".join(map(adding, tests)) + placing(folder, tests, cores))
+        output = subprocess.check_output(["ctest", "-j", "20"], cwd=folder, text=True)
+        return re.findall(r"Start +\d+: (\w+)", output.partition("Passed")[0])
+
+    def test_tests_that_compute_leave_the_places_of_those_that_wait(self):
+        tests = dict.fromkeys(["sim_a", "world_a", "cluster_a", "cluster_b", "cluster_c"], 1)
+        self.assertEqual(self.first_started(tests, 1), ["sim_a", "cluster_a", "cluster_b"])
+
+    def test_nothing_computes_beside_a_test_that_needs_the_machine(self):
+        for cores in 1, 2:
+            self.assertEqual(self.first_started({"tsan_a": 4, "sim_a": 1, "cluster_a": 1}, cores),
+                             ["tsan_a"])
 
 
 class Summary(unittest.TestCase):
