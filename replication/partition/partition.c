@@ -193,6 +193,17 @@ static void result_duplicate(const struct batch_header *header, int64_t base_off
     out->log_append_time_ms = batch_is_log_append_time(header) ? append_time_ms : -1;
 }
 
+enum log_producer_check partition_check_producer(struct partition *p,
+                                                 const struct batch_header *header, int64_t wall_ms,
+                                                 enum error_code *err, int64_t *base_offset,
+                                                 int64_t *append_time_ms)
+{
+    *base_offset = *append_time_ms = -1;
+    enum log_producer_check check =
+        log_check_producer(p->log, header, wall_ms, err, base_offset, append_time_ms);
+    return mirror_is_other_producer(p, header, check, *base_offset) ? PRODUCER_OK : check;
+}
+
 enum error_code partition_append(struct partition *p, uint8_t *batch, size_t size,
                                  const struct batch_header *header, int16_t acks, int64_t now_ms,
                                  struct partition_append_result *out, struct partition_effects *fx)
@@ -204,10 +215,8 @@ enum error_code partition_append(struct partition *p, uint8_t *batch, size_t siz
         return err;
 
     if (batch_has_producer(header) && !MUTANT(MUTANT_DEDUPLICATION_OFF)) {
-        int64_t base_offset = -1, append_time_ms = -1;
-        enum log_producer_check check =
-            log_check_producer(p->log, header, now_ms, &err, &base_offset, &append_time_ms);
-        switch (mirror_is_other_producer(p, header, check, base_offset) ? PRODUCER_OK : check) {
+        int64_t base_offset, append_time_ms;
+        switch (partition_check_producer(p, header, now_ms, &err, &base_offset, &append_time_ms)) {
         case PRODUCER_OK:
             break;
         case PRODUCER_DUPLICATE:

@@ -164,6 +164,13 @@ struct partition_append_result {
     bool gap_of_before;
 };
 
+/* What partition_append() decides about a batch with a producer id. It is log_check_producer(),
+ * except that a promoted mirror tells its own producers from those of its source. */
+enum log_producer_check partition_check_producer(struct partition *p,
+                                                 const struct batch_header *header, int64_t wall_ms,
+                                                 enum error_code *err, int64_t *base_offset,
+                                                 int64_t *append_time_ms);
+
 /* Appends a validated batch, whose header the caller has decoded. acks is -1, 0 or 1.
  *   ERR_NOT_LEADER_OR_FOLLOWER   also during a handover
  *   ERR_NOT_ENOUGH_REPLICAS   only with acks=-1; nothing was appended

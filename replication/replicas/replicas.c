@@ -122,8 +122,8 @@ static bool is_known(const struct replica *r, const struct batch_header *header)
     enum error_code err;
     int64_t base_offset, append_time_ms;
     return batch_has_producer(header) &&
-           log_check_producer(partition_log(r->partition), header, 0, &err, &base_offset,
-                              &append_time_ms) == PRODUCER_DUPLICATE;
+           partition_check_producer(r->partition, header, 0, &err, &base_offset, &append_time_ms) ==
+               PRODUCER_DUPLICATE;
 }
 
 /* --- Opening --- */

@@ -70,8 +70,7 @@ static enum log_producer_check check_sequence(struct partition *p, const struct 
                                               enum error_code *err)
 {
     int64_t base_offset, append_time_ms;
-    return log_check_producer(partition_log(p), h, clock_wall_ms(), err, &base_offset,
-                              &append_time_ms);
+    return partition_check_producer(p, h, clock_wall_ms(), err, &base_offset, &append_time_ms);
 }
 
 enum error_code txn_append_check(void *arg, struct partition *p)

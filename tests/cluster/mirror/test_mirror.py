@@ -21,6 +21,7 @@ from raw.wire import Connection
 
 POLICY_VIOLATION = 44
 FIRST, LAST = -2, -1
+TRANSACTIONAL, INVALID_PRODUCER_ID_MAPPING = 16, 49
 
 
 @pytest.fixture(scope="module")
@@ -146,6 +147,9 @@ def test_producer_ids_and_leader_epochs_never_meet(here, source):
             assert 1 << 40 <= api.init_producer_id(conn).id < 1 << 53
     here.mirror("promote", "ids", "--yes")
     assert write(here, "ids", "moved", **moved) == 1
+    unverified = records.batch([b"stray"], attributes=TRANSACTIONAL, producer=(here.old_id, 0, 0))
+    with leader(here, "ids") as conn:
+        assert api.produce(conn, "ids", unverified, txn="none").error == INVALID_PRODUCER_ID_MAPPING
     for _ in range(2):
         assert write(here, "ids", "ours", producer=(here.old_id, 0, 0),
                      timestamps=moved["timestamps"]) == 2

@@ -56,7 +56,7 @@ void txn_produce_take(struct sim *s, int n, struct message *m)
         refuse(s, n, m, err);
         return;
     }
-    if (log_check_producer(log, &h, node_wall_ms(s, n), &err, &base_offset, &append_time_ms) !=
+    if (partition_check_producer(p, &h, node_wall_ms(s, n), &err, &base_offset, &append_time_ms) !=
             PRODUCER_OK ||
         log_txn_is_open(log, h.producer_id, h.producer_epoch)) {
         append(s, n, m);
