@@ -134,3 +134,19 @@ def test_a_folder_that_was_full_at_the_start_asks_for_a_restart(make_cluster):
     cluster.stop(1)
     cluster.start(1)
     until(lambda: command(cluster, "status").returncode == 0)
+
+
+def test_a_failed_journal_is_named_until_the_node_restarts(make_cluster):
+    cluster = make_cluster(1, log_journal_after_flushes=0)
+    cluster.create_topic("orders", 1, 1)
+    with cluster.connect(1) as conn:
+        assert produce(conn, "orders", batch([b"before"])).error == 0
+        cluster.disk(1).failing_syncs = 1
+        produce(conn, "orders", batch([b"during"]))
+        assert "the journal of a log folder failed" in cluster.log(1)
+        assert produce(conn, "orders", batch([b"after"])).error == 0
+    for words in "doctor", "cluster status":
+        assert told(cluster.address(1), words.split(), "its journal has failed").returncode == 1
+    cluster.stop(1)
+    cluster.start(1)
+    until(lambda: run_at(cluster.bootstrap(), "doctor").returncode == 0)
