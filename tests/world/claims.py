@@ -11,7 +11,9 @@ LOSSES_TOLD_S = 12.0  # packets are lost by chance, so this is twice the manual'
 DOCTOR, STATUS = COMMANDS = ("doctor", "cluster status")
 
 PROBLEM = re.compile(r"(?m)^(?:BAD +|problem: )(.*)")
+NOT_WHOLE = re.compile(r": (?!0 offline, 0 behind)(\d+ offline, \d+ behind)")
 NOT_UP = re.compile(r"(?m)^ +(\d+)  (?!up )(\w+)")  # a row in the table of brokers
+UP = re.compile(r"(?m)^ +(\d+)  up ")
 NODES = re.compile(r"\b(?:broker|node)s? (\d+(?:(?:, | and )\d+)*)")
 STATE = re.compile(r"broker (\d+) is (down|fenced|unreachable|unknown|demoted)")
 
@@ -56,7 +58,7 @@ def promise_of(plan: Plan, kind: str, strength: float = 0) -> Promise:
 
 
 def _problems(output: str) -> list[str]:
-    return [*PROBLEM.findall(output),
+    return [*PROBLEM.findall(output), *NOT_WHOLE.findall(output),
             *(f"broker {node} is {state}" for node, state in NOT_UP.findall(output))]
 
 
@@ -87,9 +89,11 @@ def _of_probes(known: Known, said: Said) -> Iterator[str]:
 
 def _of_command(known: Known, command: str, status: int | None, output: str) -> Iterator[str]:
     problems = _problems(output)
-    if status not in ((1,) if problems else (0, 1)):
+    if status != (1 if problems else 0):
         yield f"has status {status}"
     yield from (f'wrongly says "{problem}"' for problem in problems if _is_false(known, problem))
+    gone = known.harmed - known.running if known.promise.is_ready is False else set()
+    yield from (f"shows node {node} as up" for node in UP.findall(output) if int(node) in gone)
     named = {node for problem in problems for node in _named(problem)}
     if command in known.promise.named_by and not named & known.harmed:
         yield "names no harmed node"

@@ -26,6 +26,9 @@ def says(output: str, status: int | None = 1, ready: int = 200) -> Said:
     (known("far"), says("BAD   node 1 cannot reach node 4"), ""),  # 4 was drained and stopped
     (known("far"), says(DEMOTED), "wrongly says"),
     (known("far"), says("", status=None), "has status None"),
+    (known("far"), says(CONTENT[1]), "has status 1"),
+    (known("thin"), says("1 topic with 2 partitions: 0 offline, 1 behind"), ""),
+    (known("kill")._replace(running={1, 2}), says(f"{DEMOTED}\n{CONTENT[1]}"), "node 3 as up"),
     (known("thin")._replace(out_of_sync={3}), WELL, "does not name node 3"),
     (known("slow", 20), WELL, ""),
     (known("slow", 40), WELL, "`millrace cluster status` names no harmed node"),
