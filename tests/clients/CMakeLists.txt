@@ -14,7 +14,7 @@ foreach(language go rust java)
   add_test(NAME lint_${language} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/lint ${language})
   set_tests_properties(lint_${language} PROPERTIES
     LABELS tidy
-    TIMEOUT 2400
+    TIMEOUT 1200
     SKIP_RETURN_CODE 77
     ENVIRONMENT MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients)
 endforeach()
