@@ -47,6 +47,15 @@ if(FUZZ)
   add_compile_options(-fsanitize=fuzzer-no-link)
 endif()
 
+option(CCACHE "clones share what they have compiled, through ccache" OFF)
+if(CCACHE)
+  # Precompiled headers need the sloppiness. It is safe while no source uses __DATE__ or __TIME__.
+  set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_DEPEND=1
+      CCACHE_INODECACHE=1 CCACHE_SLOPPINESS=pch_defines,time_macros ccache)
+  # No object may have the path of its clone, because the names of loggers are cut from paths.
+  add_compile_options(-Wdate-time -ffile-prefix-map=${CMAKE_SOURCE_DIR}=.)
+endif()
+
 option(PORTABLE "links every library but glibc's into the program" OFF)
 if(PORTABLE)
   set(CMAKE_FIND_LIBRARY_SUFFIXES .a)
@@ -144,15 +153,15 @@ target_link_libraries(mr_cli INTERFACE mr_broker)
 include(cli/version.cmake)
 
 # Most files of a folder read the same large headers. proto/base/logging.h cannot be among them,
-# because it names its source file. A compiler's cache works better without precompiled headers, and
-# clang's build does without them to show that each file includes what it uses.
-if(CMAKE_C_COMPILER_ID STREQUAL GNU AND NOT CMAKE_C_COMPILER_LAUNCHER)
-  target_precompile_headers(mr_replication PRIVATE replication/log/log.h)
-  target_precompile_headers(mr_coord PRIVATE coord/image/image.h proto/base/arena.h)
-  target_precompile_headers(mr_broker PRIVATE broker/core/config/config.h broker/core/net/net.h
-    broker/core/net/tls_client.h broker/subsystem.h coord/quorum/quorum.h
-    replication/replicas/replicas.h <proto/messages.h>)
-  target_precompile_headers(mr_cli PRIVATE cli/client/cluster.h cli/output/say.h)
+# because it names its source file. clang's build does without them to show that each file includes
+# what it uses. Names in angle brackets keep the tree's path out, so that ccache can share them.
+if(CMAKE_C_COMPILER_ID STREQUAL GNU AND (CCACHE OR NOT CMAKE_C_COMPILER_LAUNCHER))
+  target_precompile_headers(mr_replication PRIVATE <replication/log/log.h>)
+  target_precompile_headers(mr_coord PRIVATE <coord/image/image.h> <proto/base/arena.h>)
+  target_precompile_headers(mr_broker PRIVATE <broker/core/config/config.h> <broker/core/net/net.h>
+    <broker/core/net/tls_client.h> <broker/subsystem.h> <coord/quorum/quorum.h>
+    <replication/replicas/replicas.h> <proto/messages.h>)
+  target_precompile_headers(mr_cli PRIVATE <cli/client/cluster.h> <cli/output/say.h>)
 endif()
 
 add_executable(millrace cli/main.c)
