@@ -16,7 +16,7 @@ READY = "millrace-ready"  # the image that the stories' Dockerfile copies, once 
 def check_out_as_on_windows(folder):
     """Writes the files of this tree with CRs, unless .gitattributes forbids it, and no links."""
     with tempfile.TemporaryDirectory() as store:
-        git = ["git", f"--git-dir={store}"]
+        git = ["git", f"--git-dir={store}", "-c", "core.compression=0"]
         run(*git, "init", "-q")
         run(*git, f"--work-tree={ROOT}", "add", "-A", cwd=ROOT)
         run(*git, f"--work-tree={folder}", "-c", "core.autocrlf=true", "-c", "core.symlinks=false",

@@ -1,12 +1,14 @@
 """A private Docker engine, and the images that the tests run on it."""
 import contextlib
 import os
+import pathlib
 import re
 import shutil
 import signal
 import subprocess
 import sys
 import time
+import zlib
 
 from relay import GATEWAY, deny_names
 
@@ -16,6 +18,7 @@ import waiting  # noqa: E402
 
 BASE = os.environ.get("BASE", "")
 SUITE = "trixie"
+BASE_KEPT_S = 7 * 24 * 3600
 IMAGE_BYTES_MAX = 120 * 1000 * 1000
 LEFT_OUT = ("doc", "man", "info", "locale", "lintian", "linda")
 SKIPPED = 77
@@ -162,22 +165,32 @@ def slim(root):
         shutil.rmtree(f"{root}/{name}", ignore_errors=True)
 
 
+def base_archive(root):
+    """The files of the base image. Clones share them for a while, as they would a pulled image."""
+    recipe = zlib.crc32(pathlib.Path(__file__).read_bytes() + mirror().encode())
+    archive = f"{provided('lib/cache')}/base-{recipe}.tar"
+    if os.path.exists(archive) and 0 <= time.time() - os.path.getmtime(archive) < BASE_KEPT_S:
+        return archive
+
+    def bootstrap():
+        shutil.rmtree(root, ignore_errors=True)
+        run("debootstrap", "--variant=minbase", SUITE, root, mirror())
+
+    download(bootstrap)
+    slim(root)
+    say("base image made by debootstrap")
+    new = f"{archive}.{os.getpid()}"
+    run("tar", "-C", root, "-cf", new, ".")
+    os.rename(new, archive)
+    shutil.rmtree(root)
+    return archive
+
+
 def base_image(engine):
     """Returns the name of the image that the Dockerfile begins with."""
     base = BASE or "millrace-test-base"
     if not BASE and not engine.docker("images", "-q", base):
-        root = f"{engine.dir}/base"
-
-        def bootstrap():
-            shutil.rmtree(root, ignore_errors=True)
-            run("debootstrap", "--variant=minbase", SUITE, root, mirror())
-
-        download(bootstrap)
-        slim(root)
-        say("base image made by debootstrap")
-        with subprocess.Popen(["tar", "-C", root, "-c", "."], stdout=subprocess.PIPE) as tar:
-            engine.docker("import", "-", base, stdin=tar.stdout)
-        shutil.rmtree(root)
+        engine.docker("import", base_archive(f"{engine.dir}/base"), base)
     return base
 
 
