@@ -6,6 +6,7 @@ foreach(name entrypoint users image compose)
   set_tests_properties(docker_${name} PROPERTIES LABELS docker TIMEOUT 240 SKIP_RETURN_CODE 77
     ENVIRONMENT "MILLRACE=$<TARGET_FILE:millrace>;MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients")
 endforeach()
+set_tests_properties(docker_compose PROPERTIES PROCESSORS 2) # it hardly waits
 add_test(NAME docker_cluster COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run)
 set_tests_properties(docker_cluster PROPERTIES LABELS docker COST 1000 TIMEOUT 4200
   SKIP_RETURN_CODE 77

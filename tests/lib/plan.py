@@ -17,7 +17,7 @@ import sys
 import long_tests
 import sanitized
 from ctests import Test, adding, names_of, setting, tests_of
-from places import placing
+from places import cost_of, placing
 
 # The main tests. Any other test runs only with --all, or when it is asked for.
 MAIN = ("unit_.*", "sim(_[a-z]+)?_seeds", "sim_files", "sim.*_(found|known_to_fail)_.*",
@@ -94,9 +94,10 @@ def main():
     plain, added = all_tests(build)
     tests = plain + added
     file = build / "CTestTestfile.cmake"
-    # ctest starts the test with the highest cost first, so that no long one is left for the end.
+    costs = expected_s(tests)
     text = "".join([f'subdirs("{build}/gcc")\n', *map(adding, added),
-                    *(setting(name, {"COST": cost}) for name, cost in expected_s(tests).items())])
+                    *(setting(test.name, {"COST": cost_of(test, costs[test.name])})
+                      for test in tests)])
     file.write_text(text)
     chosen = choose(build, scope, arguments, tests)
     waiting = [test for test in chosen if test.build != "gcc" or not ONLY_NODES & {*test.labels}]

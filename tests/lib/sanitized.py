@@ -51,8 +51,10 @@ def without_nodes(build, name, plain):
         if {test.name, *test.labels} & set(WANTED[name]):
             command = built.get(test.name) or [build / name / "not-built"]
             labels = [name, "long"] if name == "tsan" else [name]
+            places = 2 if "sim" in test.labels else 1  # it needs most of a core to end in time
             yield Test(f"{name}_{test.name}", command, labels,
-                       {"TIMEOUT": 300, "ENVIRONMENT": ENVIRONMENT[name]}, name, test.name)
+                       {"PROCESSORS": places, "TIMEOUT": 300, "ENVIRONMENT": ENVIRONMENT[name]},
+                       name, test.name)
 
 
 def with_nodes(build, name):

@@ -12,7 +12,7 @@ import plan
 import sanitized
 import summary
 from ctests import Test, adding, names_of
-from places import placing
+from places import cost_of, placing
 
 GCC = pathlib.Path(sys.argv.pop(1)).resolve()
 PLACES = 4  # on two cores
@@ -82,20 +82,26 @@ class Plan(unittest.TestCase):
 
 
 class Places(unittest.TestCase):
-    def first_started(self, tests, cores):
+    def first_started(self, tests, cores, jobs=20):
         """The tests that ctest starts before one has ended."""
         folder = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        tests = [Test(name, ["true"], [name.partition("_")[0]],
-                      {"COST": len(tests) - at, "PROCESSORS": count})
-                 for at, (name, count) in enumerate(tests.items())]
+        tests = [Test(name, ["true"], [name.partition("_")[0]], {"PROCESSORS": count})
+                 for name, count in tests.items()]
+        for at, test in enumerate(tests):
+            test.properties["COST"] = cost_of(test, len(tests) - at)
         (folder / "CTestTestfile.cmake").write_text(
             "".join(map(adding, tests)) + placing(folder, tests, cores))
-        output = subprocess.check_output(["ctest", "-j", "20"], cwd=folder, text=True)
+        output = subprocess.check_output(["ctest", "-j", str(jobs)], cwd=folder, text=True)
         return re.findall(r"Start +\d+: (\w+)", output.partition("Passed")[0])
 
     def test_tests_that_compute_leave_the_places_of_those_that_wait(self):
         tests = dict.fromkeys(["sim_a", "world_a", "cluster_a", "cluster_b", "cluster_c"], 1)
-        self.assertEqual(self.first_started(tests, 1), ["sim_a", "cluster_a", "cluster_b"])
+        self.assertEqual(self.first_started(tests, 1), ["cluster_a", "cluster_b", "sim_a"])
+
+    def test_one_test_computes_beside_clients_and_two_compute_after_them(self):
+        sims, clients = {"sim_a": 1, "sim_b": 1, "sim_c": 1}, {"clients_a": 2, "clients_b": 2}
+        self.assertEqual(self.first_started(sims | clients, 2, jobs=5), [*clients, "sim_a"])
+        self.assertEqual(self.first_started(sims, 2, jobs=5), ["sim_a", "sim_b"])
 
     def test_nothing_computes_beside_a_test_that_needs_the_machine(self):
         for cores in 1, 2:
