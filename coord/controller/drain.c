@@ -153,7 +153,7 @@ static bool is_copying(struct balance *b, const struct image_topic *topic, int32
 }
 
 /* Moves all replicas off drained brokers in one move. It replaces a current move, because that one
- * ends only when all of its target is in sync. One of these brokers may be drained now and dead, or
+ * may wait for any broker of its target. One of these brokers may be drained now and dead, or
  * a new replica may receive no data. The brokers' own topics shrink with the cluster, as they have
  * grown with it, but not because a broker that remains can take nothing for now. */
 static void drain_partition(struct drain *d, int32_t t, int32_t index)

@@ -5,6 +5,7 @@
 
 #include "coord/image/image_internal.h"
 #include "coord/image/level.h"
+#include "coord/image/move_end.h"
 #include "coord/image/topic_config.h"
 #include "proto/wire.h"
 
@@ -145,13 +146,12 @@ static bool is_only_slow(const struct isr_facts *f, int32_t node_id)
 static enum demotion_kind move_needs(const struct isr_facts *f, const int32_t *isr, int count)
 {
     const struct image_partition *p = f->p;
-    if (p->adding_count + p->removing_count == 0 || level_of(f->img) < LEVEL_MILD_DEMOTIONS)
-        return DEMOTION_NONE;
-    FOR_EACH (id, p->replicas, p->replicas_count)
-        if (!ids_contain(p->removing, p->removing_count, *id) && !ids_contain(isr, count, *id) &&
-            !is_only_slow(f, *id))
-            return DEMOTION_NONE;
-    return DEMOTION_SLOW;
+    uint32_t with_slow = 0;
+    for (int i = 0; i < p->replicas_count; i++)
+        if (ids_contain(isr, count, p->replicas[i]) || is_only_slow(f, p->replicas[i]))
+            with_slow |= 1u << i;
+    bool ends = move_may_end(f->img, p, f->min_isr, with_slow);
+    return ends && level_of(f->img) >= LEVEL_MILD_DEMOTIONS ? DEMOTION_SLOW : DEMOTION_NONE;
 }
 
 int demotion_thin_out(const struct isr_facts *f, int32_t *isr, int count)

@@ -179,6 +179,9 @@
 /* A replica that a move is adding stays so, or goes, if the move is asked for again or changed. */
 #define LEVEL_REPEATED_MOVES 6
 
+/* A move that replaces each replica that it removes need not wait for those that it keeps. */
+#define LEVEL_REPLACING_MOVES 6
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

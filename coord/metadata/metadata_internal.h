@@ -98,6 +98,8 @@ void topic_reconsider(struct apply *a, struct uuid topic_id);
 /* metadata_reassign.c */
 /* Ends the partition's move if the replicas that have to be in sync are in sync now. */
 void reassignment_settle(struct apply *a, struct uuid topic_id, int32_t index);
+/* The same for a topic's partitions, after min.insync.replicas or the level has changed. */
+void reassignments_settle(struct apply *a, struct uuid topic_id);
 
 struct election;
 /* Pointers into the image are invalid afterwards. */

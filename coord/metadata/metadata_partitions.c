@@ -92,6 +92,7 @@ void topic_reconsider(struct apply *a, struct uuid topic_id)
         election_run(&e);
         partition_store_changed(a, &e, topic_id, i);
     }
+    reassignments_settle(a, topic_id);
 }
 
 static enum error_code check_epochs(const struct image *img, const struct alter_partition *c,

@@ -2,7 +2,7 @@
  * Moving a partition to other replicas (KIP-455).
  *
  *   begin:     replicas = target + removing     adding = target - old     removing = old - target
- *   end, once all of target is in sync:
+ *   end, once enough of target is in sync (../image/move_end.h):
  *              replicas = target, `removing` leaves ISR and ELR, and the leader epoch is raised,
  *              so that a removed replica no longer counts
  *   cancel:    replicas = replicas - adding
@@ -12,6 +12,7 @@
 #include "coord/image/best_log.h"
 #include "coord/image/cordon.h"
 #include "coord/image/level.h"
+#include "coord/image/move_end.h"
 #include "coord/metadata/elect.h"
 #include "coord/metadata/metadata_internal.h"
 #include "proto/base/mutant.h"
@@ -158,43 +159,45 @@ static void replicas_set(struct apply *a, struct uuid topic_id, int32_t index,
         a, (struct change){.kind = CHANGE_PARTITION, .topic_id = topic_id, .partition = index});
 }
 
-/* From LEVEL_WHOLE_MOVES on, all replicas of the target have to be in sync, not only those that
- * this move adds. A replica that stays may have been added by an earlier move that this one
- * replaced. It may have no data yet, while the replicas to be removed have it. */
-static bool has_to_be_in_sync(const struct image *img, const struct image_partition *p, int32_t id)
+static uint32_t surely_in_sync(const struct image_partition *p)
 {
-    return level_of(img) >= LEVEL_WHOLE_MOVES || ids_contain(p->adding, p->adding_count, id);
-}
-
-static bool can_settle(const struct image *img, const struct image_partition *p)
-{
-    if (!moves(p))
-        return false;
-    struct ids target = ids_without(p->replicas, p->replicas_count, p->removing, p->removing_count);
-    for (int i = 0; i < target.count && !MUTANT(MUTANT_MOVE_ENDS_EARLY); i++) {
-        if (has_to_be_in_sync(img, p, target.items[i]) &&
-            (!ids_contain(p->isr, p->isr_count, target.items[i]) ||
-             ids_contain(p->unsure, p->unsure_count, target.items[i])))
-            return false;
-    }
-    return ids_without(p->isr, p->isr_count, p->removing, p->removing_count).count > 0;
+    uint32_t in_sync = 0;
+    for (int i = 0; i < p->replicas_count; i++)
+        if (ids_contain(p->isr, p->isr_count, p->replicas[i]) &&
+            !ids_contain(p->unsure, p->unsure_count, p->replicas[i]))
+            in_sync |= 1u << i;
+    return in_sync;
 }
 
 void reassignment_settle(struct apply *a, struct uuid topic_id, int32_t index)
 {
     const struct image_topic *topic = image_find_topic_by_id(a->m->img, topic_id);
     const struct image_partition *p = &topic->partitions[index];
-    if (!can_settle(a->m->img, p))
+    if (!moves(p))
         return;
     struct ids target = ids_without(p->replicas, p->replicas_count, p->removing, p->removing_count);
+    struct ids isr = ids_without(p->isr, p->isr_count, p->removing, p->removing_count);
     struct election e;
     election_init(&e, a->m->img, topic, index);
-    e.successor = election_first_able(&e, target.items, target.count);
+    if (MUTANT(MUTANT_MOVE_ENDS_EARLY) ? isr.count == 0
+                                       : !move_may_end(e.img, p, e.min_isr, surely_in_sync(p)))
+        return;
+    e.successor = election_first_able(&e, isr.items, isr.count);
     if (image_leader_moves_away(p) && e.successor >= 0 && handover_is_possible(&e) &&
         !MUTANT(MUTANT_MOVE_WITHOUT_HANDOVER))
         partition_store_changed(a, &e, topic_id, index);
     else
         replicas_set(a, topic_id, index, &target);
+}
+
+void reassignments_settle(struct apply *a, struct uuid topic_id)
+{
+    if (level_of(a->m->img) < LEVEL_REPLACING_MOVES)
+        return;
+    int32_t count = image_find_topic_by_id(a->m->img, topic_id)->partitions_count;
+    for (int32_t i = 0; i < count; i++)
+        if (image_find_topic_by_id(a->m->img, topic_id)->partitions[i].leader >= 0)
+            reassignment_settle(a, topic_id, i);
 }
 
 /* A move goes on adding the replicas that its new target still names. Beside a further replica,

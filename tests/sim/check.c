@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "coord/image/best_log.h"
+#include "coord/image/topic_config.h"
 #include "proto/records.h"
 #include "tests/sim/sim.h"
 
@@ -169,17 +170,28 @@ static const struct image_partition *partition_in(const struct image *img, int i
     return t != NULL ? image_find_partition(t, index) : NULL;
 }
 
-/* A replica is given up only when all that remain are in sync. */
+/* A replica is given up only when all that remain are in sync, or when a new one that is in sync
+ * replaces it, and enough copies remain. */
 static void check_removal(struct sim *s, const struct image_partition *old,
                           const struct image_partition *p)
 {
-    bool removed = false;
+    int removed = 0, copies = 0, new_copies = 0;
     FOR_EACH (id, old->replicas, old->replicas_count)
-        removed = removed || !among(*id, p->replicas, p->replicas_count);
-    FOR_EACH (id, p->replicas, removed ? p->replicas_count : 0)
+        removed += !among(*id, p->replicas, p->replicas_count);
+    FOR_EACH (id, p->replicas, p->replicas_count) {
         if (!among(*id, old->isr, old->isr_count) && !among(*id, p->isr, p->isr_count) &&
-            image_find_broker(s->img, *id)->demotion.kind != DEMOTION_SLOW) /* it came and left */
-            fail(s, "a move has ended, and node %d is not in sync", *id);
+            broker_demotion(s->img, *id) != DEMOTION_SLOW) /* it came and left */
+            continue;
+        copies++;
+        new_copies += among(*id, old->adding, old->adding_count);
+    }
+    if (removed == 0 || copies == p->replicas_count)
+        return;
+    int64_t min_isr = topic_config_number(s->img, image_find_topic(s->img, SLICE(TOPIC)),
+                                          "min.insync.replicas", NULL);
+    if (level_of(s->img) < LEVEL_REPLACING_MOVES || new_copies < removed ||
+        p->isr_count < MAX(min_isr, (int64_t)2))
+        fail(s, "a move has ended with %d of %d replicas in sync", copies, p->replicas_count);
 }
 
 /* Epochs only grow. The leader is in the ISR, and the ISR is never empty. The replicas that were in

@@ -3,6 +3,7 @@
 
 #include "coord/image/demotion.h"
 #include "coord/image/image_deleted.h"
+#include "coord/image/move_end.h"
 #include "coord/image/offline.h"
 #include "proto/base/ids.h"
 #include "proto/base/time_text.h"
@@ -56,28 +57,36 @@ static bool is_throttled(const struct image_topic *topic)
            image_topic_config(topic, SLICE("follower.replication.throttled.replicas")).size > 0;
 }
 
+/* Whether the move ends once all replicas that work have caught up. */
+static bool move_goes_on(const struct image *img, const struct image_topic *topic, int32_t index)
+{
+    const struct image_partition *p = &topic->partitions[index];
+    uint32_t working = 0;
+    for (int i = 0; i < p->replicas_count; i++) {
+        int32_t id = p->replicas[i];
+        if (ids_contain(p->isr, p->isr_count, id) ||
+            (image_broker_here(img, id) && !ids_contain(p->offline, p->offline_count, id) &&
+             demotion_of(img, topic->id, index, id) != DEMOTION_STUCK))
+            working |= 1u << i;
+    }
+    int min_isr = (int)topic_config_number(img, topic, "min.insync.replicas", NULL);
+    return p->leader >= 0 && move_may_end(img, p, min_isr, working);
+}
+
 void why_move(struct why *w, const struct image_topic *topic, int32_t index)
 {
     const struct image_partition *p = &topic->partitions[index];
-    int32_t awaited[2 * IMAGE_REPLICAS_MAX];
-    int count = 0;
-    bool stands = p->leader < 0;
-    FOR_EACH (id, p->replicas, p->replicas_count) {
-        if (ids_contain(p->isr, p->isr_count, *id) ||
-            ids_contain(p->removing, p->removing_count, *id))
-            continue;
-        awaited[count++] = *id;
-        stands = stands || !image_broker_here(w->img, *id) ||
-                 ids_contain(p->offline, p->offline_count, *id);
-    }
+    bool stands = !move_goes_on(w->img, topic, index);
     why_say(w, stands ? WHY_PROBLEM : WHY_FACT, "The move of " SLICE_FMT "-%d %s.",
             SLICE_ARG(topic->name), index, stands ? "stands still" : "is under way");
     if (p->leader < 0) {
         why_more(w, " There is no leader to copy from.");
         return;
     }
-    FOR_EACH (id, awaited, count)
-        replica_tell(w, topic, index, *id);
+    FOR_EACH (id, p->replicas, p->replicas_count)
+        if (!ids_contain(p->isr, p->isr_count, *id) &&
+            !ids_contain(p->removing, p->removing_count, *id))
+            replica_tell(w, topic, index, *id);
     if (is_throttled(topic) &&
         visibility_allows(w->visibility, ACL_TOPIC, topic->name, ACL_DESCRIBE_CONFIGS))
         why_more(w, " The topic has a replication throttle.");

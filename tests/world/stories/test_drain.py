@@ -4,9 +4,10 @@ import subprocess
 import threading
 import time
 
+import pytest
 from confluent_kafka.admin import ConfigResource
 
-from commands import BINARY, await_voters, command, run_at, set_topic
+from commands import BINARY, await_voters, command, run_at, set_topic, told
 from load import Load
 from messages import ask
 from millrace_cluster import until
@@ -100,6 +101,46 @@ def test_c61_dead_broker_is_drained_and_its_replicas_are_made_anew(make_cluster)
         load.await_acks(time.monotonic())
     cluster.await_isr(topic, 3)
     load.check(cluster.bootstrap())
+
+
+def fill_disk(cluster, node):
+    cluster.disk(node).capacity_bytes = 1
+    told(cluster.address(1), ["cluster", "status"], f"broker {node} is demoted")
+
+
+@pytest.mark.parametrize("harm", ["full", "down"])
+def test_a_drain_ends_beside_another_broker_that_is(make_cluster, harm):
+    cluster = make_cluster(5, auto_balance="false")
+    topic = cluster.create_on("beside", [4, 5, 1], min_insync_replicas="2")
+    with Load(cluster.bootstrap(), topic, 1, rate=30) as load:
+        load.await_acks()
+        fill_disk(cluster, 5) if harm == "full" else cluster.kill(5)
+        done = drain(cluster, 4)
+        assert done.returncode == 0 and "unregistered" in done.stdout, done.stderr
+        cluster.stop(4)
+        load.await_acks(time.monotonic())
+        assert len(cluster.seen_by(1, topic)[0].isr) == 2
+        cluster.disk(5).capacity_bytes = 1 << 40
+        if harm == "down":
+            cluster.start(5)
+        cluster.await_isr(topic, 3)
+    load.check(cluster.bootstrap())
+
+
+def test_a_move_is_said_to_stand_still_only_if_it_needs_a_broken_replica(make_cluster):
+    cluster = make_cluster(5, auto_balance="false")
+    for topic, replicas in ("ends", [1, 2, 5]), ("waits", [1, 4]):
+        cluster.write(cluster.create_on(topic, replicas), [bytes(900_000)])
+    cluster.stop(5)
+    with Load(cluster.bootstrap(), cluster.create_on("fills", [1, 2, 4]), 1, rate=30):
+        fill_disk(cluster, 4)
+        MODEL.links[1][3].bytes_per_s = 100_000
+        for topic, target, state in ("ends", "1,3,5", "is under way"), ("waits", "2,4", "stands"):
+            moved = run_at(cluster.address(1), "move", "start", topic, "--to", target, "--yes")
+            assert moved.returncode == 0, moved.stderr
+            told(cluster.address(1), ["why", "topic", topic], f"The move of {topic}-0 {state}")
+        until(lambda: cluster.seen_by(1, "ends")[0].replicas == [1, 3, 5], 60, "the move's end")
+        assert set(cluster.seen_by(1, "waits")[0].isr) == {1, 2}
 
 
 def test_a_new_broker_that_dies_while_it_is_filled_is_drained(cluster):

@@ -38,7 +38,8 @@ static bool throttle_is_told(enum acl_operation more)
     struct image_topic topic = {
         .name = SLICE("t"), .partitions = &partition, .configs = &config, .configs_count = 1};
     struct arena arena;
-    struct why w = {.arena = &arena, .visibility = {allows, &more}};
+    struct image img = {0};
+    struct why w = {.img = &img, .arena = &arena, .visibility = {allows, &more}};
     arena_init(&arena, 0);
     why_move(&w, &topic, 0);
     struct slice said = w.reasons.items[0].sentence;

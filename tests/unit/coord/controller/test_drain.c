@@ -40,6 +40,14 @@ static void end(struct kit *k, struct controller *c)
     kit_deinit(k);
 }
 
+/* Then a move also waits for the replicas that it keeps. */
+static void require_three_in_sync(struct kit *k)
+{
+    struct command_config_op op = {SLICE("min.insync.replicas"), CONFIG_SET, SLICE("3")};
+    struct alter_configs c = {.topic = SLICE("a"), .ops = &op, .ops_count = 1};
+    assert_int_equal(KIT_RUN(k, alter_configs, &c), ERR_NONE);
+}
+
 TEST(of_two_dead_brokers_neither_keeps_the_other)
 {
     struct kit k;
@@ -49,7 +57,8 @@ TEST(of_two_dead_brokers_neither_keeps_the_other)
     assert_int_equal(KIT_FENCE(&k, 5), ERR_NONE);
     set_broker(&k, 4, BROKER_DRAIN, SLICE("true"));
     now_ms = drain_looks(&k, c, now_ms);
-    assert_true(drain_left(kit_image(&k), 4) > 0); /* 5 may come back, so its replicas stay */
+    assert_int_equal(drain_left(kit_image(&k), 4), 0);
+    assert_int_equal(drain_left(kit_image(&k), 5), 12); /* it may come back */
     set_broker(&k, 5, BROKER_DRAIN, SLICE("true"));
     drain_looks(&k, c, now_ms);
     assert_int_equal(drain_left(kit_image(&k), 4), 0);
@@ -258,6 +267,7 @@ TEST(moves_that_only_wait_for_an_old_replica_keep_no_other_from_beginning)
         struct kit k;
         struct controller *c = begin(&k, 5);
         int64_t now_ms = drain_looks(&k, c, 1000050);
+        require_three_in_sync(&k);
         if (is_down)
             assert_int_equal(KIT_FENCE(&k, 3), ERR_NONE);
         else
@@ -294,6 +304,7 @@ static int moves_to(struct kit *k, int32_t node_id)
 static struct controller *waiting_moves_lose_their_target(struct kit *k, int64_t *now_ms)
 {
     struct controller *c = begin(k, 3);
+    require_three_in_sync(k);
     join(k, 4, NULL);
     assert_int_equal(KIT_FENCE(k, 3), ERR_NONE);
     set_broker(k, 2, BROKER_DRAIN, SLICE("true"));

@@ -204,14 +204,16 @@ TEST(a_move_lets_a_slow_replica_in_only_for_its_end)
     begin(&k, "2");
     assert_int_equal(kit_register(&k, 4, 1, -1, NULL), ERR_NONE);
     assert_int_equal(KIT_UNFENCE(&k, 4), ERR_NONE);
-    demote(&k, 3, DEMOTION_SLOW);
+    assert_int_equal(kit_register(&k, 5, 1, -1, NULL), ERR_NONE);
+    assert_int_equal(KIT_UNFENCE(&k, 5), ERR_NONE);
+    demote(&k, 5, DEMOTION_SLOW);
     struct alter_reassignment c = {
-        .topic = SLICE("t"), .replicas = (int32_t[]){1, 4, 3}, .replicas_count = 3};
+        .topic = SLICE("t"), .replicas = (int32_t[]){1, 4, 5}, .replicas_count = 3};
     assert_int_equal(KIT_RUN(&k, alter_reassignment, &c), ERR_NONE);
     assert_int_equal(absent(&k), 4);
     assert_int_equal(kit_isr(&k, "t", IDS(1, 2, 4), 3), ERR_NONE);
     assert_int_equal(absent(&k), level >= LEVEL_MILD_DEMOTIONS ? 0 : 4);
-    assert_int_equal(kit_isr(&k, "t", IDS(1, 2, 4, 3), 4), ERR_NONE);
+    assert_int_equal(kit_isr(&k, "t", IDS(1, 2, 4, 5), 4), ERR_NONE);
     if (level >= LEVEL_MILD_DEMOTIONS)
         EXPECT(&k, "t", 1, 1, 4);
     else

@@ -1,0 +1,162 @@
+/* When a move ends beside replicas that are not in sync. */
+#include "coord/image/demotion.h"
+#include "coord/image/image_resources.h"
+#include "proto/handover.h"
+#include "tests/unit/coord/metadata/metadata_kit.h"
+
+#define BROKERS 5
+
+static void begin(struct kit *k, int level, const char *min_isr, int replicas)
+{
+    kit_init(k);
+    kit_level(k, level);
+    kit_brokers(k, BROKERS);
+    assert_int_equal(kit_topic_on(k, "t", min_isr, IDS(1, 2, 3, 4), replicas), ERR_NONE);
+}
+
+static const struct image_partition *partition(struct kit *k)
+{
+    return kit_partition(k, "t", 0);
+}
+
+static bool moves(struct kit *k)
+{
+    return partition(k)->adding_count + partition(k)->removing_count > 0;
+}
+
+static void move(struct kit *k, const int32_t *target, int count)
+{
+    int32_t ids[BROKERS];
+    memcpy(ids, target, (size_t)count * sizeof(*ids));
+    struct alter_reassignment c = {
+        .topic = SLICE("t"), .replicas = ids, .replicas_count = count, .allow_factor_change = true};
+    assert_int_equal(KIT_RUN(k, alter_reassignment, &c), ERR_NONE);
+}
+
+static void demote(struct kit *k, int32_t id, int8_t kind)
+{
+    struct demote_broker c = {kit_broker(id), {.kind = kind}};
+    assert_int_equal(KIT_RUN(k, demote_broker, &c), ERR_NONE);
+}
+
+static void hand_over(struct kit *k)
+{
+    const struct image_partition *p = partition(k);
+    struct alter_partition c = {.node_id = p->leader,
+                                .broker_epoch = image_find_broker(kit_image(k), p->leader)->epoch,
+                                .topic_id = kit_image(k)->topics[0]->id,
+                                .leader_epoch = p->leader_epoch,
+                                .partition_epoch = p->partition_epoch,
+                                .verdict = HANDOVER_READY};
+    assert_int_equal(KIT_RUN(k, alter_partition, &c), ERR_NONE);
+}
+
+/* Replica 4 is to replace 3, and has caught up. Replica 2 stays, and is stuck. */
+static void replace_beside_a_stuck_one(struct kit *k)
+{
+    demote(k, 2, DEMOTION_STUCK);
+    move(k, IDS(1, 2, 4), 3);
+    assert_int_equal(kit_isr(k, "t", IDS(1, 3, 4), 3), ERR_NONE);
+}
+
+TEST(a_move_that_waits_for_a_stuck_replica_ends_with_the_upgrade)
+{
+    struct kit k;
+    begin(&k, LEVEL_DEMOTIONS, "2", 3);
+    replace_beside_a_stuck_one(&k);
+    assert_true(moves(&k));
+    struct command_config_op op = {SLICE(LEVEL_FEATURE), CONFIG_SET, SLICE("6")};
+    struct alter_resource c = {
+        .kind = RESOURCE_FEATURE, .name = FEATURES_RESOURCE, .ops = &op, .ops_count = 1};
+    assert_int_equal(KIT_RUN(&k, alter_resource, &c), ERR_NONE);
+    assert_ids(partition(&k)->replicas, partition(&k)->replicas_count, 1, 2, 4);
+    assert_ids(partition(&k)->isr, partition(&k)->isr_count, 1, 4);
+    kit_deinit(&k);
+}
+
+TEST(a_move_that_waits_for_min_insync_replicas_ends_when_that_is_lowered)
+{
+    struct kit k;
+    begin(&k, LEVEL_NOW, "3", 3);
+    replace_beside_a_stuck_one(&k);
+    assert_true(moves(&k));
+    struct command_config_op op = {
+        .name = SLICE("min.insync.replicas"), .operation = CONFIG_SET, .value = SLICE("2")};
+    struct alter_configs c = {.topic = SLICE("t"), .ops = &op, .ops_count = 1};
+    assert_int_equal(KIT_RUN(&k, alter_configs, &c), ERR_NONE);
+    assert_false(moves(&k));
+    kit_deinit(&k);
+}
+
+TEST(a_slow_new_replica_may_join_although_an_old_one_is_stuck)
+{
+    struct kit k;
+    begin(&k, LEVEL_NOW, "2", 3);
+    demote(&k, 4, DEMOTION_SLOW);
+    replace_beside_a_stuck_one(&k);
+    assert_false(moves(&k));
+    assert_ids(partition(&k)->isr, partition(&k)->isr_count, 1, 4);
+    kit_deinit(&k);
+}
+
+TEST(the_leader_hands_over_to_a_replica_that_is_in_sync)
+{
+    struct kit k;
+    begin(&k, LEVEL_NOW, "2", 3);
+    move(&k, IDS(2, 3, 4), 3);
+    assert_int_equal(kit_isr(&k, "t", IDS(1, 3, 4), 3), ERR_NONE);
+    assert_int_equal(partition(&k)->leader, 1);
+    assert_int_equal(partition(&k)->successor, 3);
+    hand_over(&k);
+    assert_false(moves(&k));
+    kit_deinit(&k);
+}
+
+/* Sets have the bit 1 << (node id - 1). */
+static int ids_of(unsigned set, int32_t *ids)
+{
+    int count = 0;
+    for (int32_t id = 1; id <= BROKERS; id++)
+        if (set >> (id - 1) & 1)
+            ids[count++] = id;
+    return count;
+}
+
+/* Only the brokers of `well` catch up. The leader is one of them. */
+static void move_check(const char *min_isr, int replicas, unsigned target, unsigned well)
+{
+    struct kit k;
+    int32_t ids[BROKERS];
+    unsigned old = (1u << replicas) - 1;
+    begin(&k, LEVEL_NOW, min_isr, replicas);
+    int copies = ids_of(old & well, ids), least = MAX(min_isr[0] - '0', 2);
+    assert_int_equal(kit_isr(&k, "t", ids, copies), ERR_NONE);
+    int wanted = ids_of(target, ids);
+    move(&k, ids, wanted);
+    if (moves(&k))
+        assert_int_equal(kit_isr(&k, "t", ids, ids_of((old | target) & well, ids)), ERR_NONE);
+    if (partition(&k)->successor >= 0)
+        hand_over(&k);
+
+    if ((target & ~well) == 0 || target == old) {
+        assert_false(moves(&k));
+    } else if ((target & ~old & ~well) != 0 || wanted < replicas) {
+        assert_true(moves(&k));
+    } else if (moves(&k)) {
+        assert_true(__builtin_popcount(target & well) < least);
+    } else {
+        assert_true(partition(&k)->isr_count >= MAX(copies, least));
+        assert_true(well >> (partition(&k)->leader - 1) & 1);
+    }
+    kit_deinit(&k);
+}
+
+TEST(every_move_ends_unless_that_would_leave_too_few_copies)
+{
+    static const char *const MIN_ISRS[] = {"1", "2", "3"};
+    FOR_EACH (min_isr, MIN_ISRS, ARRAY_COUNT(MIN_ISRS))
+        for (int replicas = 1; replicas <= 4; replicas++)
+            for (unsigned target = 1; target < 1 << BROKERS; target++)
+                for (unsigned well = 1; well < 1 << BROKERS; well += 2)
+                    move_check(*min_isr, replicas, target, well);
+}
