@@ -12,6 +12,7 @@
 #define SLOW_LASTS_MS 3000
 #define REPEAT_MS     1000        /* a command may get lost */
 #define MEASURED_MAX  (1LL << 40) /* bounds reported times, so that no product overflows */
+#define LONG_AGO_MS   (-MEASURED_MAX)
 #define RECOVERED     SLICE("it has failed before, and must stay well for longer to lead again")
 
 /* An index that should follow another one. */
@@ -30,6 +31,7 @@ struct watched {
     struct progress log, roles;
     bool relieved;
     int64_t relieved_index; /* the first image in which it was seen so */
+    int64_t leased_ms;      /* when it last got a whole lease */
     int64_t heard_ms;
     int64_t inactive_ms; /* the last time at which it was fenced or silent */
     int64_t judged_ms;
@@ -76,12 +78,16 @@ static uint64_t folders_hold(struct watched *w, uint64_t folders, int64_t now_ms
     return folders;
 }
 
+static bool is_failed_over(const struct image *img, const struct image_demotion *has)
+{
+    return has->fails_over || level_of(img) < LEVEL_MILD_DEMOTIONS;
+}
+
 /* A new controller knows of earlier verdicts only what the metadata has. */
 static void watched_inherit(struct watched *w, const struct image *img,
                             const struct image_demotion *has, int64_t now_ms)
 {
-    w->seen.hung =
-        has->kind == DEMOTION_STUCK && (has->fails_over || level_of(img) < LEVEL_MILD_DEMOTIONS);
+    w->seen.hung = has->kind == DEMOTION_STUCK && is_failed_over(img, has);
     if (has->kind != DEMOTION_NONE && slice_is_null(has->partitions))
         (void)folders_hold(w, HEALTH_ALL_FOLDERS, now_ms);
 }
@@ -97,6 +103,7 @@ static struct watched *watched_get(struct demotions *d, const struct image *img,
     w->epoch = b->epoch;
     w->heard_ms = w->inactive_ms = d->began_ms;
     w->judged_ms = w->sick_ms = now_ms;
+    w->leased_ms = LONG_AGO_MS;
     watched_inherit(w, img, &b->demotion, now_ms);
     arena_init(&w->arena, 0);
     vec_push(&d->brokers, w);
@@ -145,6 +152,20 @@ static void report_keep(struct watched *w, const struct health_report *r)
     w->partitions = arena_copy(&w->arena, r->partitions);
 }
 
+/* A relieved broker gets no new lease until it knows that. It keeps the rest of the old one if it
+ * hands over, since it is still the leader. */
+static void lease_renew(struct watched *w, const struct image *img, const struct image_broker *b,
+                        int64_t now_ms)
+{
+    if (!w->relieved)
+        w->relieved_index = img->index;
+    w->relieved = broker_is_relieved(img, b->node_id);
+    if (!w->relieved || w->roles.index >= w->relieved_index)
+        w->leased_ms = now_ms;
+    else if (is_failed_over(img, &b->demotion))
+        w->leased_ms = LONG_AGO_MS;
+}
+
 struct health_advice demotions_hear(struct demotions *d, const struct image *img,
                                     const struct image_broker *b,
                                     const struct health_report *report, int64_t now_ms)
@@ -164,14 +185,11 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
     w->seen.log_behind_ms =
         progress_note(&w->log, report->log_index, report->committed_index, now_ms);
     w->seen.roles_behind_ms = progress_note(&w->roles, report->roles_index, img->index, now_ms);
-    if (!w->relieved)
-        w->relieved_index = img->index;
-    w->relieved = broker_is_relieved(img, b->node_id);
+    lease_renew(w, img, b, now_ms);
     return (struct health_advice){.measure = d->suspect,
                                   .folders = w->folders,
                                   .pauses = w->on_trial,
-                                  .no_lease =
-                                      w->relieved && report->roles_index < w->relieved_index};
+                                  .lease_age_ms = now_ms - w->leased_ms};
 }
 
 /* --- Commands --- */

@@ -34,10 +34,10 @@ struct health_report {
 
 /* What the answer says. */
 struct health_advice {
-    bool measure;     /* probe the folders, and ping often */
-    uint64_t folders; /* list their partitions, and put no new replicas there */
-    bool pauses;      /* the copying of replicas that no write waits for */
-    bool no_lease;    /* see broker_is_relieved() */
+    bool measure;         /* probe the folders, and ping often */
+    uint64_t folders;     /* list their partitions, and put no new replicas there */
+    bool pauses;          /* the copying of replicas that no write waits for */
+    int64_t lease_age_ms; /* so much of its lease has passed; see broker_is_relieved() */
 };
 
 struct controller_effects;

@@ -302,11 +302,10 @@ void controller_host_answer(struct controller_host *h, const struct broker_hello
     out->pauses_copying = answer.advice.pauses;
     out->sick_folders = (int64_t)answer.advice.folders;
     out->leader_id = status.leader_id;
-    out->lease_ms =
-        (int32_t)controller_lease_ms(config_number(h->parts.config, CONFIG_SESSION_TIMEOUT_MS),
-                                     config_number(h->parts.config, CONFIG_QUORUM_ELECTION_MS));
-    if (answer.advice.no_lease)
-        out->lease_ms = 0;
+    int64_t lease_ms =
+        controller_lease_ms(config_number(h->parts.config, CONFIG_SESSION_TIMEOUT_MS),
+                            config_number(h->parts.config, CONFIG_QUORUM_ELECTION_MS));
+    out->lease_ms = (int32_t)MAX(lease_ms - answer.advice.lease_age_ms, (int64_t)0);
 }
 
 void controller_host_connection_lost(struct controller_host *h, uint64_t connection)

@@ -212,10 +212,11 @@ static void hello_answered(void *arg, int err, const void *response)
         l->outside = false;
         hello_accepted(l, r);
         l->hello_again |= health_reports_take(l->health, r);
-        /* Ask again soon while the controller has not unfenced this broker yet. */
+        /* Ask again soon while this broker is fenced, or its lease is running out. */
         next_ms = r->fenced || l->want_shutdown
                       ? retry_ms
-                      : config_number(l->parts.config, CONFIG_HEARTBEAT_MS);
+                      : MIN(config_number(l->parts.config, CONFIG_HEARTBEAT_MS),
+                            MAX((int64_t)r->lease_ms / 2, retry_ms));
     } else if (err == 0 && r->error_code == ERR_BROKER_ID_NOT_REGISTERED) {
         atomic_store(&l->parts.self->fenced, true);
         if (!drained_id_take(&l->parts) && !l->outside)

@@ -3,6 +3,7 @@ import contextlib
 import re
 import threading
 import time
+import urllib.request
 
 import pytest
 
@@ -10,6 +11,7 @@ from commands import command, run_at
 from judge import ONE_HARM_S
 from load import Load
 from messages import ask
+from metrics import url
 from millrace_cluster import until
 from model import HANGS_IN_CHANGES, HANGS_IN_SYNCS, HANGS_NEVER, MODEL, MS
 from raw.wire import Closed
@@ -121,6 +123,19 @@ def test_slowness_shrinks_no_isr_below_its_minimum_or_below_two(cluster, replica
         stays_whole(cluster, "tight", replicas)
         refused = run_at(cluster.bootstrap(), "leader", "elect", "tight", "--yes")
         assert refused.returncode == 1 and f"broker {node} is demoted" in refused.stderr
+
+
+@pytest.mark.parametrize("sync_ms", [60, 100, 140, 180])
+def test_a_slow_broker_stays_ready_while_it_learns_of_its_demotion(cluster, sync_ms):
+    node, _ = plain_brokers(cluster)
+    with busy(cluster):
+        slow_down(cluster, [node], sync_ms)
+        for _ in range(120):
+            time.sleep(0.05)
+            with urllib.request.urlopen(url(cluster, node, "/readyz"), timeout=1) as answer:
+                assert answer.status == 200
+        assert logged(cluster, DEMOTED)
+        assert all(p.leader != node for p in partitions(cluster, "busy"))
 
 
 @pytest.mark.parametrize("journal", ["not_yet", "begun"])
