@@ -420,7 +420,8 @@ static void uncache(const struct journal *j)
 static void names_sync(void *arg)
 {
     struct journal *j = arg;
-    j->commit.names_error = j->place.fs->sync_dir(j->place.fs->arg, j->place.dir);
+    const struct fs *fs = j->place.fs;
+    j->commit.names_error = fs_error_of_sync_by_name(fs->sync_dir(fs->arg, j->place.dir));
 }
 
 static int commit_sync(struct journal *j)

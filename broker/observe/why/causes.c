@@ -21,7 +21,7 @@ static struct cause_row trouble_row(const struct trouble *t, int64_t now_ms, str
 {
     static const char *const VERBS[TROUBLE_KINDS] = {
         [TROUBLE_FOLDER] = "cannot use the folder",
-        [TROUBLE_SYNCS] = "waits for the folder",
+        [TROUBLE_SYNCS] = "has trouble with the folder",
         [TROUBLE_BROKER_PORT] = "cannot reach the broker port of",
         [TROUBLE_CONTROLLER_PORT] = "cannot reach the controller port of",
         [TROUBLE_LOOKUP] = "cannot look up",

@@ -115,6 +115,35 @@ JOURNAL_TEST(new_files_cost_one_sync_and_the_drain_syncs_them)
     replicas_close(rs);
 }
 
+static atomic_int next_folder_error;
+
+static int sync_dir_but_once(void *arg, const char *path)
+{
+    int err = strcmp(path, folders[0]) == 0 ? atomic_exchange(&next_folder_error, 0) : 0;
+    return err != 0 ? err : fs_real.sync_dir(arg, path);
+}
+
+JOURNAL_TEST(the_journal_outlives_a_folder_that_cannot_be_opened_but_not_its_failed_sync)
+{
+    static const int errors[] = {EMFILE, EACCES, EPERM, EIO};
+    const int count = (int)ARRAY_COUNT(errors);
+    disk.fs.sync_dir = sync_dir_but_once;
+    struct replicas *rs = start();
+    journaled(rs, leader(rs, count));
+    for (int i = 0; i < count; i++) {
+        struct replica *r = leader(rs, i);
+        next_folder_error = -errors[i];
+        acked(rs, r);
+        assert_int_equal(next_folder_error, 0);
+        assert_int_equal(writer_counts(rs, 0)->of[JOURNAL_FAILED], errors[i] == EIO);
+    }
+    lose_power(rs);
+    rs = start();
+    for (int i = 0; i < count; i++)
+        assert_whole(rs, i, 1);
+    replicas_close(rs);
+}
+
 static int is_nothing(void *arg, const struct journal_entry *entry)
 {
     (void)arg, (void)entry;
