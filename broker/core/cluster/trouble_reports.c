@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "coord/image/cordon.h"
 #include "proto/base/clock.h"
 #include "proto/messages.h"
 
@@ -16,14 +17,17 @@ struct nodes {
     int count;
 };
 
+/* A drained node stays in the quorum, without a vote, until it has been silent for some time. */
 static bool has_left(const void *arg, int32_t peer)
 {
     const struct nodes *nodes = arg;
+    if (nodes->img == NULL || image_find_broker(nodes->img, peer) != NULL)
+        return false;
     FOR_EACH (m, nodes->members, nodes->count) {
         if (m->node_id == peer)
-            return false;
+            return !m->voter && drain_is_wanted(nodes->img, peer);
     }
-    return nodes->img != NULL && nodes->count > 0 && image_find_broker(nodes->img, peer) == NULL;
+    return nodes->count > 0;
 }
 
 /* Returns another live broker with this address, or -1. */

@@ -193,6 +193,18 @@ def test_a_drain_ends_although_it_took_over_a_move_that_gets_no_data(make_cluste
     assert set(cluster.partition(topic).replicas) == {2, 5}
 
 
+@pytest.mark.parametrize("node", [2, 4], ids=["voter", "broker"])
+def test_doctor_misses_no_broker_that_was_drained_and_stopped(make_cluster, node):
+    cluster = make_cluster(4)
+    cluster.create_topic("kept", PARTITIONS)
+    assert drain(cluster, node).returncode == 0
+    cluster.stop(node)
+    for _ in range(10):
+        time.sleep(1)
+        doctor = run_at(cluster.address(1), "doctor")
+        assert doctor.returncode == 0, doctor.stdout
+
+
 def test_a_broker_answers_its_own_drain(make_cluster):
     cluster = make_cluster(4)
     said = subprocess.check_output([BINARY, "cluster", "drain", "4", "-b", cluster.address(4)],
