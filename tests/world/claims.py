@@ -32,6 +32,7 @@ class Known(NamedTuple):
     running: set[int]  # without a break since the harm began
     out_of_sync: set[int]  # harmed nodes that run, and have lost their place in an ISR
     promise: Promise
+    has_spare_replica: bool = True  # beyond min.insync.replicas
 
 
 class Said(NamedTuple):
@@ -66,9 +67,15 @@ def _named(problem: str) -> set[int]:
     return {int(node) for nodes in NODES.findall(problem) for node in re.findall(r"\d+", nodes)}
 
 
+def _may_follow(known: Known, problem: str) -> bool:
+    """The problems that name no node. The members of groups freeze now and then."""
+    return problem.startswith(("0 offline, ", "groups that are stuck in a rebalance")) or (
+        problem.startswith("acks=all is refused") and not known.has_spare_replica)
+
+
 def _is_false(known: Known, problem: str) -> bool:
     if not (state := STATE.match(problem)):
-        return bool(named := _named(problem)) and named <= known.members - known.harmed
+        return not (_named(problem) & known.harmed or _may_follow(known, problem))
     if int(state[1]) not in known.harmed:
         return True
     promise = known.promise

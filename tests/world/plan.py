@@ -152,12 +152,14 @@ class Drawing:
                 self.step(self.harm(DOWN), 1, starts[-1] + 3.2 + soon_s, 11)]
 
     def meanwhile(self) -> list[Step]:
-        """One node stays harmed, while others fail for a moment."""
+        """One node stays harmed, while others fail for a moment. Replicas may move before that."""
         at_s, lasts_s = self.rng.uniform(3, 5), self.rng.uniform(0.5, 4)
         kind = self.harm(self.rng.choice([PLAIN, ("pause",)]))
         lasting = self.harm(self.rng.choice([PASSING, PASSING, ("unreached", "pause")]))
         return [self.step(lasting, 0, 0, at_s + lasts_s + 11),
-                *(self.step(kind, role, at_s, lasts_s) for role in (1, 2)[:self.rng.randint(1, 2)])]
+                *(self.step(kind, role, at_s, lasts_s) for role in (1, 2)[:self.rng.randint(1, 2)]),
+                *(self.step(task, 3, at_s - self.rng.uniform(0, 2))
+                  for task in self.rng.choice([(), (), ("move",), ("drain",)]))]
 
     def everywhere(self) -> list[Step]:
         kind = self.harm(("full", "hang", "pause", "isolate", "stop"))

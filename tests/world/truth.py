@@ -52,7 +52,8 @@ def _look(cluster: Cluster, watch: Watch, harm: Harm, has_disk_error: bool) -> t
                 "eio": has_disk_error and harm.node in running}.get(harm.kind, 0)
     return Known(set(cluster.members), set(harm.nodes()), running,
                  {node for node, _ in missing} & running,
-                 promise_of(cluster.plan, harm.kind, strength)), said
+                 promise_of(cluster.plan, harm.kind, strength),
+                 cluster.plan.clients.replicas > cluster.plan.clients.min_isr), said
 
 
 def check_reported(cluster: Cluster, watch: Watch, harm: Harm) -> None:

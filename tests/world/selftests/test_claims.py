@@ -10,6 +10,7 @@ PLAN = replace(draw(1), hardware="cloud", disks=1)
 ALL_200 = {1: 200, 2: 200, 3: 200}
 CONTENT = (0, "ok    broker 3 answers\n     3  up    kafka3:9092")
 DEMOTED = "BAD   broker 3 is demoted: broker 1 cannot reach it"
+REFUSED = "BAD   acks=all is refused until more replicas are in sync: jobs"
 WELL = Said(ALL_200, ALL_200, {DOCTOR: CONTENT, STATUS: CONTENT})
 
 
@@ -23,7 +24,7 @@ def says(output: str, status: int | None = 1, ready: int = 200) -> Said:
 
 @pytest.mark.parametrize("facts, said, finding", [
     (known("far"), WELL, ""),
-    (known("far"), says("BAD   node 1 cannot reach node 4"), ""),  # 4 was drained and stopped
+    (known("thin")._replace(has_spare_replica=False), says(REFUSED), ""),
     (known("far"), says(DEMOTED), "wrongly says"),
     (known("far"), says("", status=None), "has status None"),
     (known("far"), says(CONTENT[1]), "has status 1"),
@@ -54,6 +55,10 @@ def test_the_harmed_node_is_reported_as_promised(facts: Known, said: Said, findi
     (says("problem: broker 1 is demoted: it cannot reach broker 3"), "wrongly says"),
     (says("BAD   broker 2 is fenced, although kafka2:9092 answers"), "wrongly says"),
     (says("BAD   node 1 cannot reach the broker port of node 2"), "wrongly says"),
+    (says("BAD   node 1 cannot reach node 4"), "wrongly says"),  # 4 was drained and stopped
+    (says("BAD   the clocks differ"), "wrongly says"),
+    (says(REFUSED), "wrongly says"),
+    (says("1 topic with 2 partitions: 1 offline, 0 behind"), "wrongly says"),
     (says("     2  unreachable  kafka2:9092"), "wrongly says")])
 def test_no_kind_of_harm_excuses_these_reports(said: Said, finding: str) -> None:
     for kind in PASSING:
