@@ -28,6 +28,7 @@
  *   replaces the mark (../log/log_journal.h).
  * - The journal is full, or its write or sync fails. Those flushes sync their own segments instead.
  *   A failed journal takes nothing more.
+ * - The log folder's sync fails. That is the error of the new logs, as it is without the journal.
  * - A drain cannot sync a segment. The journal may then have the only good copy on this disk. So
  *   all entries stay for the next start, and that log fails.
  * - The file is lost, or older software opens the folder. Either would miss flushed records without
@@ -420,8 +421,7 @@ static void uncache(const struct journal *j)
 static void names_sync(void *arg)
 {
     struct journal *j = arg;
-    const struct fs *fs = j->place.fs;
-    j->commit.names_error = fs_error_of_sync_by_name(fs->sync_dir(fs->arg, j->place.dir));
+    j->commit.names_error = j->place.fs->sync_dir(j->place.fs->arg, j->place.dir);
 }
 
 static int commit_sync(struct journal *j)
@@ -435,11 +435,12 @@ static int commit_sync(struct journal *j)
         pthread_join(thread, NULL);
     else if (j->commit.has_new_log)
         names_sync(j);
-    return err != 0 ? err : j->commit.names_error;
+    return err;
 }
 
-int journal_commit(struct journal *j, int64_t now_ms)
+int journal_commit(struct journal *j, int64_t now_ms, int *names_error)
 {
+    *names_error = 0;
     if (j->commit.entries == 0)
         return 0;
     if (j->block.size > 0)
@@ -460,6 +461,7 @@ int journal_commit(struct journal *j, int64_t now_ms)
     } else if (!fs_error_passes(err)) {
         give_up(j, "write a block", err);
     }
+    *names_error = j->commit.names_error;
     j->commit = (struct commit){0};
     return err;
 }

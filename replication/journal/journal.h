@@ -69,8 +69,9 @@ bool journal_commit_is_due(const struct journal *j);
  * caller then uses log_flush_sync(). The log's lock is not needed. */
 bool journal_add(struct journal *j, const struct log_flush *flush) MUST_CHECK;
 /* Writes and syncs what was added. After 0, those flushes are durable, and log_flush_end() follows.
- * After an -errno they still need log_flush_sync(). */
-int journal_commit(struct journal *j, int64_t now_ms) MUST_CHECK;
+ * After an -errno they still need log_flush_sync(). But if `names_error` is an -errno, a log's
+ * first flush ends with that one, because a second sync of the log folder would prove nothing. */
+int journal_commit(struct journal *j, int64_t now_ms, int *names_error) MUST_CHECK;
 
 /* After a commit: may start to write the segment with the most new bytes to the disk. Otherwise
  * they would pile up in the page cache, and the journal's syncs would wait for all of them when the

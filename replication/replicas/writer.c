@@ -102,14 +102,16 @@ void writer_offer(struct writer *w, struct log *log, struct log_flush *flush)
 
 static void commit(struct writer *w)
 {
-    int err = journal_commit(w->journal, clock_monotonic_ms());
+    int names_error, err = journal_commit(w->journal, clock_monotonic_ms(), &names_error);
     if (err != 0)
         dirs_suspect(w->dir->owner, (int)(w->dir - w->dir->owner->dirs), err);
     wakeups_hold();
     FOR_EACH (t, w->taken.items, (ptrdiff_t)w->taken.count) {
         if (t + 1 < w->taken.items + w->taken.count)
             replica_prefetch(t[1].entry);
-        if (err == 0 || MUTANT(MUTANT_FAILED_COMMIT_COUNTS))
+        if (t->flush.first && names_error != 0)
+            flush_end(t->entry, &t->flush, names_error, false);
+        else if (err == 0 || MUTANT(MUTANT_FAILED_COMMIT_COUNTS))
             flush_end(t->entry, &t->flush, 0, w->holds);
         else
             flush_pass_on(t->entry, &t->flush);

@@ -44,8 +44,12 @@ int journaling_sync(struct sim *s, struct replica *r, struct log_flush *flush)
 {
     struct journaling *j = s->nodes[r->node].journaling;
     bool large = (s->now_ms + r->index) % 16 == 0; /* such a flush passes the journal by */
-    if (j == NULL || large || !journal_add(j->journal, flush) ||
-        journal_commit(j->journal, s->now_ms) != 0)
+    int names_error = 0;
+    bool committed = j != NULL && !large && journal_add(j->journal, flush) &&
+                     journal_commit(j->journal, s->now_ms, &names_error) == 0;
+    if (names_error != 0)
+        return names_error;
+    if (!committed)
         return log_flush_sync(partition_log(r->partition), flush);
     s->seen.journaled++;
     log_hold_appends(partition_log(r->partition), s->seed % 3 != 0 && !s->plan.write_caching);

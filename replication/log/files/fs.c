@@ -37,11 +37,6 @@ bool fs_is_denied(int err)
     return err == -EACCES || err == -EPERM || err == -EROFS;
 }
 
-int fs_error_of_sync_by_name(int err)
-{
-    return err == -EACCES || err == -EPERM ? -EAGAIN : err;
-}
-
 int fs_error_final(int err)
 {
     return fs_error_passes(err) ? -EIO : err;

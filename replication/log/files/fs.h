@@ -95,8 +95,6 @@ bool fs_is_short(int err); /* no file descriptor or memory is left, or a read wo
 bool fs_error_passes(int err);
 /* The owner, the mode or the mount forbids the access. Nothing is broken. */
 bool fs_is_denied(int err);
-/* A sync that may not open its file or folder has lost nothing, so that error becomes -EAGAIN. */
-int fs_error_of_sync_by_name(int err);
 /* For an error in the middle of a change: an error that may pass becomes -EIO, others stay. */
 int fs_error_final(int err);
 

@@ -61,11 +61,10 @@ int owed_pay(struct segment *seg)
     int err = file_cache_error(seg->files, &seg->log); /* a second sync would prove nothing */
     if (err == 0)
         err = files_sync(seg, owed);
-    err = fs_error_of_sync_by_name(err);
     if (err == 0)
         (void)atomic_compare_exchange_strong(&seg->owed, &owed, owed & ~(unsigned)OWED_ALL);
-    else if (fs_is_short(err)) /* a file was not opened */
-        return err;
+    else if (fs_is_short(err) || err == -EACCES || err == -EPERM) /* a file was not opened */
+        return fs_is_short(err) ? err : -EAGAIN;
     else
         file_cache_fail(seg->files, &seg->log, err);
     return fs_error_final(err);

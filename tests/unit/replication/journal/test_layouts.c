@@ -123,24 +123,41 @@ static int sync_dir_but_once(void *arg, const char *path)
     return err != 0 ? err : fs_real.sync_dir(arg, path);
 }
 
-JOURNAL_TEST(the_journal_outlives_a_folder_that_cannot_be_opened_but_not_its_failed_sync)
+JOURNAL_TEST(a_failed_sync_of_the_log_folder_fails_only_the_new_log)
 {
-    static const int errors[] = {EMFILE, EACCES, EPERM, EIO};
-    const int count = (int)ARRAY_COUNT(errors);
+    static const int errors[] = {EIO, ENOSPC, EACCES};
     disk.fs.sync_dir = sync_dir_but_once;
     struct replicas *rs = start();
-    journaled(rs, leader(rs, count));
-    for (int i = 0; i < count; i++) {
+    struct replica *old = leader(rs, LOGS);
+    int64_t end = journaled(rs, old);
+    for (int i = 0; i < (int)ARRAY_COUNT(errors); i++) {
         struct replica *r = leader(rs, i);
         next_folder_error = -errors[i];
-        acked(rs, r);
-        assert_int_equal(next_folder_error, 0);
-        assert_int_equal(writer_counts(rs, 0)->of[JOURNAL_FAILED], errors[i] == EIO);
+        (void)produce(rs, r);
+        gate_await(&gate.failed_calls, i + 1);
+        assert_false(replicas_works(rs, topic_t, i));
+        end = journaled(rs, old);
     }
+    assert_int_equal(writer_counts(rs, 0)->of[JOURNAL_FAILED], 0);
     lose_power(rs);
     rs = start();
-    for (int i = 0; i < count; i++)
-        assert_whole(rs, i, 1);
+    assert_whole(rs, LOGS, end);
+    replicas_close(rs);
+}
+
+JOURNAL_TEST(a_sync_of_the_log_folder_that_lacked_a_descriptor_is_repeated)
+{
+    disk.fs.sync_dir = sync_dir_but_once;
+    struct replicas *rs = start();
+    journaled(rs, leader(rs, 0));
+    struct replica *r = leader(rs, 1);
+    next_folder_error = -EMFILE;
+    acked(rs, r);
+    assert_int_equal(next_folder_error, 0);
+    int64_t end = journaled(rs, r);
+    lose_power(rs);
+    rs = start();
+    assert_whole(rs, 1, end);
     replicas_close(rs);
 }
 

@@ -66,7 +66,9 @@ static void append_journaled(struct log *log, int records)
     log_join_journal(log, journal_new_mark(journal));
     log_offer_flush(log, &f);
     assert_true(journal_add(journal, &f));
-    assert_int_equal(journal_commit(journal, 0), 0);
+    int names_error;
+    assert_int_equal(journal_commit(journal, 0, &names_error), 0);
+    assert_int_equal(names_error, 0);
     assert_int_equal(log_flush_end(log, &f, 0), ERR_NONE);
 }
 
