@@ -48,7 +48,7 @@
 /* A broker that registers names its previous registration. */
 #define LEVEL_FORMER_EPOCH 2
 
-/* A move ends once all of the new assignment is in sync, not only the replicas that it adds. */
+/* A move also waits for the replicas that it keeps, but see LEVEL_REPLACING_MOVES. */
 #define LEVEL_WHOLE_MOVES 2
 
 /* A partition without a leader remembers its last leader. */
