@@ -139,9 +139,11 @@ class Drawing:
         return steps
 
     def backlog(self) -> list[Step]:
-        """A node returns to records that it has missed, by a hard way."""
-        return [self.step(self.harm(DOWN), 0, 0, 3), self.step("burst", 0, 0.5),
-                self.step(self.harm(("thin", "thin", "slow", "far")), 0, 2.5)]
+        """A node returns to records that it has missed, by a hard way. Most thin links are so thin
+        that one answer takes several seconds."""
+        away = [self.step(self.harm(DOWN), 0, 0, 3), self.step("burst", 0, 0.5)]
+        way = self.step(self.harm(("thin", "thin", "slow", "far")), 0, 2.5)
+        return [*away, way._replace(choice=way.choice ** 3) if way.kind == "thin" else way]
 
     def relapse(self) -> list[Step]:
         """A node has the same harm again and again. Soon after the last time, another one fails."""
