@@ -303,6 +303,8 @@ static void on_data(struct socket s, int64_t position)
         back_off(s); /* the reset may be lost, too */
         return;
     }
+    /* If the answer is lost, so is the acknowledgement in it. Either end may repeat first. */
+    e->retransmissions += chance_one_in(2 * link_of(other_side(s))->loses_one_in);
     e->acknowledged = position;
     if (e->state == END_CLOSED && position > e->written) {
         forget(s);

@@ -1,6 +1,7 @@
 """Runs in a world, and prints how long bytes take to an echo on host 1, in milliseconds."""
 import json
 import socket
+import struct
 import sys
 import threading
 import time
@@ -32,6 +33,16 @@ def took_ms(sock, size=0):
         return type(error).__name__
 
 
+def retransmissions(sock):
+    return struct.unpack("100xI", sock.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 104))[0]
+
+
+def is_repeated(sock):
+    before = retransmissions(sock)
+    took_ms(sock)
+    return retransmissions(sock) > before
+
+
 model.begin()
 out, back, seen = MODEL.links[0][1], MODEL.links[1][0], {}
 out.delay_ns = back.delay_ns = 5 * MS
@@ -43,6 +54,9 @@ seen["thin"] = took_ms(sock, 10**6)
 out.bytes_per_s, out.is_cut = 0, True
 threading.Timer(1, lambda: setattr(out, "is_cut", False)).start()
 seen["cut"] = took_ms(sock)
+out.loses_one_in = back.loses_one_in = 10
+seen["repeated in 20"] = round(sum(is_repeated(sock) for _ in range(4000)) / 200)
+out.loses_one_in = back.loses_one_in = 0
 MODEL.hosts[1].is_off = True
 echo.kill()
 seen["off"] = took_ms(sock)

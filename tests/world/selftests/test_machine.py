@@ -26,7 +26,7 @@ def test_sockets_behave_as_those_of_the_kernel():
 def test_links_take_their_time_and_a_host_without_power_is_silent():
     # The packet is sent again after 210, 420 and 840 ms, and each loss is noticed after 5.
     assert in_world("links.py") == {"plain": 10, "thin": 1010, "cut": 1495, "off": "TimeoutError",
-                                    "on again": "ConnectionResetError"}
+                                    "repeated in 20": 3, "on again": "ConnectionResetError"}
 
 
 def test_a_power_cut_keeps_what_is_synced_and_anything_of_the_rest():
