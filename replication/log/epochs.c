@@ -139,12 +139,13 @@ bool epochs_note(struct epochs *e, int32_t epoch, int64_t start_offset)
         return false;
     while (e->entries.count > 0) {
         const struct epoch_entry *last = &e->entries.items[e->entries.count - 1];
-        if (last->epoch < epoch && last->start_offset < start_offset)
+        if (last->epoch <= epoch && last->start_offset < start_offset)
             break;
         e->entries.count--;
     }
     struct epoch_entry entry = {epoch, start_offset};
-    vec_push(&e->entries, entry);
+    if (epochs_latest(e, NULL) != epoch)
+        vec_push(&e->entries, entry);
     return true;
 }
 

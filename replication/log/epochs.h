@@ -49,9 +49,10 @@ int epochs_put(const struct epochs *e) MUST_CHECK;
 /* Writes all entries without a sync, and ends `deferred`: every later change is durable. */
 int epochs_settle(struct epochs *e) MUST_CHECK;
 
-/* Notes in memory that `epoch` begins at start_offset. Entries that contradict it are removed:
- * later epochs, later starts, and epochs without records at the same start. The caller then calls
- * epochs_store() or epochs_put(). Returns false if `epoch` is the latest one already. */
+/* Notes in memory that `epoch` begins at start_offset, unless it has begun before. Entries that
+ * contradict it are removed: later epochs, later starts, and epochs without records at the same
+ * start. The caller then calls epochs_store() or epochs_put(). Returns false if `epoch` is the
+ * latest one already. */
 bool epochs_note(struct epochs *e, int32_t epoch, int64_t start_offset);
 
 /* Removes the entries that start at or above end_offset. */

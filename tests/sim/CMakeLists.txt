@@ -140,6 +140,7 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim 1797499950043, 1797502297097   a replica that stopped cleanly keeps its place in the ELR
 #   sim 1797502237121                  a reassignment replaces an unfinished one
 #   sim 1797509775501                  a follower asks for an epoch whose records are deleted
+#   sim 1798874392653                  an epoch goes on after a later one has lost its records
 #   sim_txn 1797510919494              no empty replica is in the ISR
 #   sim_txn 1798140619502              an offline replica keeps other disks from being harmed
 #   sim_txn 1798141313179              a batch that waited for the metadata finds a failed disk
@@ -206,7 +207,7 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_partition-1798663834787 sim_partition-1798663834250 sim_partition-1798665773174
              sim_partition-1798942415246 sim_partition-1798942413599 sim_partition-1799242837752
              sim_partition-1799242839047 sim_partition-1799342972513 sim_partition-1799443086864
-             sim_partition-1798663849607 sim_partition-1798665776905)
+             sim_partition-1798663849607 sim_partition-1798665776905 sim-1798874392653)
   string(REPLACE "-" ";" both ${pair})
   list(GET both 0 program)
   list(GET both 1 seed)

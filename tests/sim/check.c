@@ -303,6 +303,14 @@ bool holds_promises(struct sim *s, const struct replica *r)
     return all;
 }
 
+/* A start would take a batch for damaged if the list of epochs contradicted it. */
+static void check_listed_epochs(struct sim *s, const struct copy *c, const struct replica *r)
+{
+    for (int64_t i = c->start; i < c->end; i++)
+        if (c->epochs[i] >= 0 && c->epochs[i] != log_epoch_at(partition_log(r->partition), i))
+            fail(s, "node %d lists a wrong epoch for offset %lld", r->node, (long long)i);
+}
+
 /* Every running replica of which the metadata is sure has all records that were acknowledged or
  * read. */
 static void check_complete(struct sim *s, int index, const struct copy *c, int n)
@@ -334,6 +342,7 @@ void check_replicas(struct sim *s, int index)
             continue;
         copies[n] = copy_of(s, r);
         check_epochs(s, &copies[n], n);
+        check_listed_epochs(s, &copies[n], r);
         check_complete(s, index, &copies[n], n);
         for (int b = 0; b < n; b++)
             if (copies[b].ids != NULL)

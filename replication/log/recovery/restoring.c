@@ -165,11 +165,16 @@ int restoring_make_files(const struct restoring *r)
 
 /* --- Epochs --- */
 
-/* The file was written at the layout's end or later. It may then know of more records. */
+/* The file was written at the layout's end or later. It may then know of more records. An older one
+ * can name the last epoch, too, but with an earlier start: a crash has taken its first batch. */
 static bool is_current(const struct epochs *e, const struct layout *l)
 {
-    int32_t last = l->epochs.count > 0 ? l->epochs.items[l->epochs.count - 1].epoch : -1;
-    return epochs_begin(e) >= l->end_offset || epochs_at(e, l->end_offset - 1) == last;
+    struct epoch_entry last = {.epoch = -1};
+    if (l->epochs.count > 0)
+        last = l->epochs.items[l->epochs.count - 1];
+    if (l->epochs.count > 1 && epochs_at(e, last.start_offset - 1) == last.epoch)
+        return false;
+    return epochs_begin(e) >= l->end_offset || epochs_at(e, l->end_offset - 1) == last.epoch;
 }
 
 /* Notes the epochs of the batches from `position` on. Returns -EBADMSG where they end too early. */

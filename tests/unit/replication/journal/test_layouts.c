@@ -215,6 +215,22 @@ JOURNAL_TEST(an_older_or_torn_file_gets_all_epochs_also_those_that_passed_the_jo
     }
 }
 
+/* A crash can take a follower's first batch of an epoch, and the records before it. */
+JOURNAL_TEST(an_older_file_in_which_the_last_epoch_begins_too_early_is_replaced)
+{
+    struct replicas *rs = start();
+    acked(rs, leader(rs, 0));
+    acked(rs, leader(rs, 0));
+    int64_t end = acked(rs, lead_as(rs, topic_t, 0, 2));
+    lose_power(rs);
+    assert_int_equal(fs_put_text(&fs_real, in_first("t-0/" LOG_EPOCHS_FILE), "0\n2\n1 0\n2 1\n"),
+                     0);
+    rs = start();
+    assert_whole(rs, 0, end);
+    assert_epochs("0\n2\n1 0\n2 2\n");
+    replicas_close(rs);
+}
+
 JOURNAL_TEST(a_segment_that_retention_has_deleted_does_not_return)
 {
     struct replicas *rs = start();

@@ -263,6 +263,28 @@ LOG_TEST(truncation_drops_empty_epochs_though_no_byte_is_cut)
     log_close(log);
 }
 
+LOG_TEST(an_epoch_that_goes_on_after_an_empty_one_keeps_its_start)
+{
+    struct log_config config = log_config_default();
+    struct log *log = open_new(&config);
+    struct buffer bytes = {0};
+    append(log, 5, 3);
+    append(log, 1, 4);
+    assert_int_equal(log_begin_epoch(log, 6), ERR_NONE);
+    build_batch(&bytes, (struct batch_spec){.records = 1, .base_offset = 6, .epoch = 4});
+    assert_int_equal(log_append_as_follower(log, buffer_slice(&bytes), 0), ERR_NONE);
+    assert_int_equal(flush(log), ERR_NONE);
+    log_close(log);
+    power_cut();
+    log = reopen(&config, false, 0);
+    assert_int_equal(log_end_offset(log), 7);
+    int64_t start;
+    assert_int_equal(log_latest_epoch(log, &start), 4);
+    assert_int_equal(start, 5);
+    buffer_deinit(&bytes);
+    log_close(log);
+}
+
 LOG_TEST(an_epoch_is_durable_with_its_first_record)
 {
     struct log_config config = log_config_default();
