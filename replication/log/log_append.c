@@ -222,9 +222,7 @@ enum error_code log_append(struct log *log, uint8_t *batch, size_t size, int32_t
  * leader's history overrides them. Compaction may have left a gap from end_offset to the batch. */
 static bool epoch_fits(const struct log *log, int64_t end_offset, const struct batch_header *h)
 {
-    int64_t start;
-    int32_t latest = epochs_latest(&log->epochs, &start);
-    return h->leader_epoch >= latest || start >= end_offset;
+    return h->leader_epoch >= epochs_at(&log->epochs, end_offset - 1);
 }
 
 /* Whether a batch after a gap reaches into the next one. Its offset is damaged then. */

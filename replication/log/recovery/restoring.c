@@ -166,7 +166,7 @@ int restoring_make_files(const struct restoring *r)
 /* --- Epochs --- */
 
 /* The file was written at the layout's end or later. It may then know of more records. An older one
- * can name the last epoch, too, but with an earlier start: a crash has taken its first batch. */
+ * can name the last epoch, too, but let it begin in a gap that another leader has filled since. */
 static bool is_current(const struct epochs *e, const struct layout *l)
 {
     struct epoch_entry last = {.epoch = -1};
@@ -215,6 +215,7 @@ static int rebuild(const struct restoring *r, struct epochs *e)
     FOR_EACH (base, k.segments.items, (ptrdiff_t)k.segments.count) {
         if (err != 0 || *base < l->segment)
             continue;
+        end = MAX(end, *base); /* the segment before may have lost its last batches */
         struct segment *seg = segment_new(r->fs, r->dir, *base);
         err = note_batches(e, seg, *base == l->segment ? l->end_position : 0, &end);
         segment_unref(seg);

@@ -215,7 +215,26 @@ JOURNAL_TEST(an_older_or_torn_file_gets_all_epochs_also_those_that_passed_the_jo
     }
 }
 
-/* A crash can take a follower's first batch of an epoch, and the records before it. */
+JOURNAL_TEST(a_segment_behind_a_hole_leaves_no_epoch)
+{
+    struct replicas *rs = start();
+    struct replica *r = leader(rs, 0);
+    struct stat st;
+    int64_t end = acked(rs, r);
+    assert_int_equal(stat(in_first("t-0/00000000000000000000.log"), &st), 0);
+    acked_beside(rs, r);
+    roll(r);
+    acked_beside(rs, lead_as(rs, topic_t, 0, 2));
+    lose_power(rs);
+    assert_int_equal(truncate(in_first("t-0/00000000000000000000.log"), st.st_size), 0);
+    lose_name(LOG_EPOCHS_FILE);
+    rs = start();
+    assert_int_equal(report_of(rs, 0).end_offset, end);
+    assert_epochs("0\n1\n1 0\n");
+    replicas_close(rs);
+}
+
+/* After a gap of compaction, a follower lets an epoch begin before its first batch. */
 JOURNAL_TEST(an_older_file_in_which_the_last_epoch_begins_too_early_is_replaced)
 {
     struct replicas *rs = start();

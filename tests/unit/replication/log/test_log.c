@@ -271,8 +271,12 @@ LOG_TEST(an_epoch_that_goes_on_after_an_empty_one_keeps_its_start)
     append(log, 5, 3);
     append(log, 1, 4);
     assert_int_equal(log_begin_epoch(log, 6), ERR_NONE);
-    build_batch(&bytes, (struct batch_spec){.records = 1, .base_offset = 6, .epoch = 4});
-    assert_int_equal(log_append_as_follower(log, buffer_slice(&bytes), 0), ERR_NONE);
+    for (int32_t epoch = -1; epoch <= 4; epoch++) {
+        buffer_clear(&bytes);
+        build_batch(&bytes, (struct batch_spec){.records = 1, .base_offset = 6, .epoch = epoch});
+        assert_int_equal(log_append_as_follower(log, buffer_slice(&bytes), 0),
+                         epoch < 4 ? ERR_CORRUPT_MESSAGE : ERR_NONE);
+    }
     assert_int_equal(flush(log), ERR_NONE);
     log_close(log);
     power_cut();
