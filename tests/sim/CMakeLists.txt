@@ -223,6 +223,11 @@ function(known_to_fail program seed reason)
   set_tests_properties(${program}_known_to_fail_${seed} PROPERTIES LABELS sim TIMEOUT 120
                        PASS_REGULAR_EXPRESSION "seed ${seed} failed: t=[0-9]+ ms: ${reason}\n")
 endfunction()
+# A follower of a mirror keeps a record of a lost range that its leader has only in the store.
+known_to_fail(sim_partition 1798875295161 "B2 has a wrong batch at 21")
+# One of two replicas in sync returns with an old disk while the leader is paused, a limit that
+# guarantees.md names. check_election() misses that, as the leader acknowledges only afterwards.
+known_to_fail(sim 1798875295495 "node 1 has record 1000000350 instead of 601 at 270")
 
 # The simulation must find each mutant; the arguments are mutant-seed pairs. The seed is tried
 # first. After a code change it may miss, so others are tried then (tests/sim/mutants prints them).
