@@ -41,10 +41,32 @@ static enum error_code can_leave(const struct image_topic *topic, int32_t index,
     return ERR_NONE;
 }
 
+/* Why the broker can take no replicas; NULL: it can. */
+static const char *obstacle_of(const struct image *img, int32_t node_id)
+{
+    if (drain_is_wanted(img, node_id))
+        return "being drained";
+    if (cordon_is_whole(img, node_id))
+        return "cordoned";
+    return image_broker_active(img, node_id) ? NULL : "down";
+}
+
 static bool remains(const struct image *img, int32_t node_id)
 {
-    return image_broker_active(img, node_id) && !drain_is_wanted(img, node_id) &&
-           !cordon_is_whole(img, node_id);
+    return obstacle_of(img, node_id) == NULL;
+}
+
+/* Adds one other broker that does not count to the reason. */
+static void obstacle_name(const struct image *img, int32_t node_id, char reason[200])
+{
+    size_t size = strlen(reason);
+    FOR_EACH (b, img->brokers, img->brokers_count) {
+        const char *obstacle = obstacle_of(img, (*b)->node_id);
+        if (obstacle != NULL && (*b)->node_id != node_id) {
+            snprintf(reason + size, 200 - size, ": broker %d is %s", (*b)->node_id, obstacle);
+            return;
+        }
+    }
 }
 
 static int remaining_count(const struct image *img)
@@ -66,6 +88,8 @@ enum error_code drain_check(const struct image *img, int32_t node_id, char reaso
                 err = can_leave(*topic, i, node_id, others, reason);
         }
     }
+    if (err == ERR_INVALID_REPLICATION_FACTOR)
+        obstacle_name(img, node_id, reason);
     return err;
 }
 

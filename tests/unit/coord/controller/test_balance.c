@@ -501,9 +501,11 @@ TEST(drain_is_refused_where_the_rest_cannot_carry_it)
     assert_int_equal(KIT_FENCE(&k, 1), ERR_NONE);
     assert_int_equal(drain_check(kit_image(&k), 4, reason), ERR_INVALID_REPLICATION_FACTOR);
     assert_non_null(strstr(reason, "without broker 4 there are only 2 brokers"));
+    assert_non_null(strstr(reason, "for them: broker 1 is down"));
     assert_int_equal(KIT_UNFENCE(&k, 1), ERR_NONE);
     want_drain(&k, 3, true);
     assert_int_equal(drain_check(kit_image(&k), 4, reason), ERR_INVALID_REPLICATION_FACTOR);
+    assert_non_null(strstr(reason, "for them: broker 3 is being drained"));
     kit_deinit(&k);
 }
 
