@@ -15,13 +15,14 @@
  * 1. Another copy is known. Either the store has the record: TIER_TAIL, and what STORE_* and a
  *    tiered follower that starts over drop below the store's end. Or the leader has the record, or
  *    what replaced it in a compaction, and this follower copies the log again: LEADER_PURGED,
- *    TXN_COMPACTED, THINNER, TIER_OFF, and OUT_OF_RANGE for a follower that lacks the beginning of
- *    the log. A member of the ISR or ELR must not copy again, because it could be elected in the
- *    middle. The table refuses the first four reasons in the ISR. It does not ask about the ELR,
- *    because the evidence does not reach an eligible replica that has its records. LEADER_PURGED
- *    needs a log that lacks committed records (but see 4). A replica that is eligible, or would
- *    become so, never asks for TXN_COMPACTED or THINNER. The leader causes the other two only
- *    outside the ISR, and while that has min.insync.replicas members; the ELR is empty then.
+ *    TXN_COMPACTED, THINNER, UNCOMPARED, TIER_OFF, and OUT_OF_RANGE for a follower that lacks the
+ *    beginning of the log. A member of the ISR or ELR must not copy again, because it could be
+ *    elected in the middle. The table refuses the first five reasons in the ISR. It does not ask
+ *    about the ELR, because the evidence does not reach an eligible replica that has its records.
+ *    LEADER_PURGED needs a log that lacks committed records (but see 4). A replica that is
+ *    eligible, or would become so, never asks for TXN_COMPACTED, THINNER or UNCOMPARED. The leader
+ *    causes the other two only outside the ISR, and while that has min.insync.replicas members; the
+ *    ELR is empty then.
  * 2. It is deleted already: it is below the leader's log start (OUT_OF_RANGE).
  * 3. The leader lacks it (DIVERGED, OUT_OF_RANGE, STORE_*). That takes an unclean election, a crash
  *    of all copies with write.caching, or disks that lost what they had synced. The follower gives

@@ -242,16 +242,40 @@ enum error_code partition_compare_records(struct partition *p, int64_t offset, s
 
 /* --- Answers --- */
 
+/* Step 5. Only metadata that has the upload tells whether the commit has waited for this replica. */
+static enum error_code skip_stored(struct partition *p, int64_t tail_offset,
+                                   struct partition_effects *fx)
+{
+    const struct partition_state *s = &p->state;
+    if (tail_offset > p->tier.end_offset)
+        return ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
+    bool committed = p->high_watermark >= MIN(tail_offset, log_end_offset(p->log)) || s->eligible ||
+                     partition_node_in(s->isr, s->isr_count, p->node_id);
+    if (committed) {
+        p->compare.offset = tail_offset;
+        return ERR_NONE;
+    }
+    struct cut cut = cut_to_start_over(p, CUT_UNCOMPARED, tail_offset);
+    return partition_cut(p, &cut, fx);
+}
+
 /* What the leader no longer has on its disk cannot be compared. If it refuses for another reason,
  * it will refuse the fetch from the log's end as well, and that answer counts. */
-static void skip_refused(struct partition *p, const struct fetched *answer)
+static enum error_code skip_refused(struct partition *p, const struct fetched *answer,
+                                    struct partition_effects *fx)
 {
+    struct partition_compare *c = &p->compare;
     bool tiered = answer->error_code == ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
     int64_t start = tiered ? answer->tail_offset : answer->log_start_offset;
-    if (p->compare.step == COMPARE_BATCHES && start > next_offset(p))
-        p->compare.offset = start;
+    if (c->step != COMPARE_BATCHES || start <= next_offset(p))
+        c->step = COMPARE_DONE;
+    else if (!tiered || !compares_batches(p))
+        c->offset = start;
+    else if (next_offset(p) < c->batches_offset) /* the leader's disk may begin before the tail */
+        c->offset = MIN(start, c->batches_offset);
     else
-        p->compare.step = COMPARE_DONE;
+        return skip_stored(p, start, fx);
+    return ERR_NONE;
 }
 
 bool partition_compare_takes(struct partition *p, const struct fetched *answer, int64_t wall_ms,
@@ -272,10 +296,7 @@ bool partition_compare_takes(struct partition *p, const struct fetched *answer, 
         log_end_offset(p->log) > MAX(answer->log_start_offset, p->tier.end_offset))
         return false;
     if (answer->error_code != ERR_NONE) {
-        if (partition_fetched_cuts(answer))
-            skip_refused(p, answer);
-        else
-            *err = answer->error_code;
+        *err = partition_fetched_cuts(answer) ? skip_refused(p, answer, fx) : answer->error_code;
     } else if (answer->diverging_epoch >= 0) {
         if (answer->diverging_epoch != log_latest_epoch(p->log, NULL) ||
             answer->diverging_end_offset < log_end_offset(p->log))

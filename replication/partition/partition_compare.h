@@ -24,11 +24,15 @@
  *    leader has more records. Two leaders may have copied that batch before and after the source
  *    compacted it, and a failover may come before the values that replaced those records. The ISR
  *    and eligible replicas are treated as in step 3.
+ * 5. What the leader has only in the store cannot be compared. A member of the ISR or an eligible
+ *    replica has those very records, because their commit has waited for it. Any other follower
+ *    knows that only below its high watermark. If it has more, it copies the tail anew.
  *
- * Steps 2 to 4 go together, in the order of the offsets.
+ * Steps 2 to 5 go together, in the order of the offsets.
  *
  * So it tells only positions that it has compared, and gives up only what the leader was seen to
- * have replaced or to have more of. These are ordinary fetches, which any release answers.
+ * have replaced, uploaded or to have more of. These are ordinary fetches, which any release
+ * answers.
  *
  * Pure, like partition.h, and under the same lock.
  */

@@ -183,6 +183,7 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_partition 1798663834250        a copy is promoted while it is ahead of its source
 #   sim_partition 1798665773174        an old disk fails back during a first copy that is given up
 #   sim_partition 1798665776905        a cut forgets that a transaction's marker is not committed
+#   sim_partition 1798875295161        a follower returns when only the store has a lost range
 #   sim_flush 1798547838054            a full disk tears the journal's header
 #   sim_flush 1798547838539            a truncation syncs a file whose flush has just failed
 #   sim_quorum 100086                  a node is sent entries that it has only in its snapshot
@@ -207,7 +208,8 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_partition-1798663834787 sim_partition-1798663834250 sim_partition-1798665773174
              sim_partition-1798942415246 sim_partition-1798942413599 sim_partition-1799242837752
              sim_partition-1799242839047 sim_partition-1799342972513 sim_partition-1799443086864
-             sim_partition-1798663849607 sim_partition-1798665776905 sim-1798874392653)
+             sim_partition-1798663849607 sim_partition-1798665776905 sim-1798874392653
+             sim_partition-1798875295161)
   string(REPLACE "-" ";" both ${pair})
   list(GET both 0 program)
   list(GET both 1 seed)
@@ -223,10 +225,6 @@ function(known_to_fail program seed reason)
   set_tests_properties(${program}_known_to_fail_${seed} PROPERTIES LABELS sim TIMEOUT 120
                        PASS_REGULAR_EXPRESSION "seed ${seed} failed: t=[0-9]+ ms: ${reason}\n")
 endfunction()
-# A follower of a mirror keeps a record of a lost range that its leader has only in the store.
-known_to_fail(sim_partition 1798875295161 "B2 has a wrong batch at 21")
-# One of two replicas in sync returns with an old disk while the leader is paused, a limit that
-# guarantees.md names. check_election() misses that, as the leader acknowledges only afterwards.
 known_to_fail(sim 1798875295495 "node 1 has record 1000000350 instead of 601 at 270")
 
 # The simulation must find each mutant; the arguments are mutant-seed pairs. The seed is tried

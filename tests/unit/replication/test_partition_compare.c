@@ -504,6 +504,65 @@ LOG_TEST(a_refused_comparison_cuts_nothing_if_its_records_have_left_the_disk_mea
     pair_close(pair);
 }
 
+/* The follower has the offsets 0 to 9, and their epochs are confirmed. */
+static struct pair pair_with_store(int64_t watermark, int isr_count, struct partition_mirroring m)
+{
+    struct pair pair = pair_open(10, 10, watermark);
+    lead(pair.leader, isr_count, FOLLOWS);
+    assert_int_equal(follower_follows(pair, isr_count), ERR_NONE);
+    pair.follower->state.mirror = m;
+    pair.follower->tier.end_offset = 8;
+    partition_compare_begin(pair.follower);
+    pair.follower->compare.step = COMPARE_BATCHES;
+    return pair;
+}
+
+/* Returns the offset of the follower's next fetch. */
+static int64_t sent_to_tail(struct pair pair, int64_t tail_offset, enum error_code expected)
+{
+    int64_t offset;
+    struct fetched answer = {.error_code = ERR_OFFSET_MOVED_TO_TIERED_STORAGE,
+                             .leader_epoch = partition_leader_epoch(pair.follower),
+                             .diverging_epoch = -1,
+                             .tail_offset = tail_offset};
+    assert_int_equal(partition_fetched(pair.follower, &answer, 1, &(struct partition_effects){0}),
+                     expected);
+    assert_true(partition_fetch_position(pair.follower, &offset, &(int32_t){0}, &(int32_t){0}));
+    return offset;
+}
+
+LOG_TEST(a_follower_keeps_what_it_cannot_compare_only_if_that_is_committed)
+{
+    enum { BEHIND, COMMITTED, IN_ISR, ELIGIBLE, CASES };
+    for (int i = 0; i < CASES; i++) {
+        struct pair pair = pair_with_store(i == COMMITTED ? 8 : 4, i == IN_ISR ? 3 : 1, FOLLOWS);
+        pair.follower->state.eligible = i == ELIGIBLE;
+        assert_int_equal(sent_to_tail(pair, 8, ERR_NONE), i == BEHIND ? 0 : 8);
+        assert_int_equal(log_end_offset(pair.follower->log), i == BEHIND ? 0 : 10);
+        pair_close(pair);
+    }
+}
+
+LOG_TEST(metadata_from_before_the_upload_does_not_tell_whether_it_is_committed)
+{
+    for (int isr_count = 1; isr_count <= 3; isr_count += 2) {
+        struct pair pair = pair_with_store(4, isr_count, FOLLOWS);
+        assert_int_equal(sent_to_tail(pair, 10, ERR_OFFSET_MOVED_TO_TIERED_STORAGE), 3);
+        assert_int_equal(log_end_offset(pair.follower->log), 10);
+        pair_close(pair);
+    }
+}
+
+/* The leader's disk may begin before the tail. */
+LOG_TEST(an_old_range_in_the_store_does_not_end_the_comparison_at_the_watermark)
+{
+    struct partition_mirroring m = FOLLOWS;
+    m.lost_end_offset = 2;
+    struct pair pair = pair_with_store(6, 1, m);
+    assert_int_equal(sent_to_tail(pair, 8, ERR_NONE), 5);
+    pair_close(pair);
+}
+
 /* Its next position would let it join the ISR, just before the next records empty its log. */
 LOG_TEST(a_follower_that_is_cut_below_its_purges_begins_anew_at_once)
 {
