@@ -141,6 +141,7 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim 1797502237121                  a reassignment replaces an unfinished one
 #   sim 1797509775501                  a follower asks for an epoch whose records are deleted
 #   sim 1798874392653                  an epoch goes on after a later one has lost its records
+#   sim 1798875295495                  a paused leader acknowledges what an old disk has lost
 #   sim_txn 1797510919494              no empty replica is in the ISR
 #   sim_txn 1798140619502              an offline replica keeps other disks from being harmed
 #   sim_txn 1798141313179              a batch that waited for the metadata finds a failed disk
@@ -209,7 +210,7 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_partition-1798942415246 sim_partition-1798942413599 sim_partition-1799242837752
              sim_partition-1799242839047 sim_partition-1799342972513 sim_partition-1799443086864
              sim_partition-1798663849607 sim_partition-1798665776905 sim-1798874392653
-             sim_partition-1798875295161)
+             sim_partition-1798875295161 sim-1798875295495)
   string(REPLACE "-" ";" both ${pair})
   list(GET both 0 program)
   list(GET both 1 seed)
@@ -225,7 +226,6 @@ function(known_to_fail program seed reason)
   set_tests_properties(${program}_known_to_fail_${seed} PROPERTIES LABELS sim TIMEOUT 120
                        PASS_REGULAR_EXPRESSION "seed ${seed} failed: t=[0-9]+ ms: ${reason}\n")
 endfunction()
-known_to_fail(sim 1798875295495 "node 1 has record 1000000350 instead of 601 at 270")
 
 # The simulation must find each mutant; the arguments are mutant-seed pairs. The seed is tried
 # first. After a code change it may miss, so others are tried then (tests/sim/mutants prints them).

@@ -67,6 +67,8 @@ void produce_check(struct sim *s, struct replica *r)
             s->seen.refused_after_append += !done;
             err = done ? ERR_NONE : ERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND;
         }
+        if (err == ERR_NONE)
+            check_commit(s, r->index, &w);
         produce_answer(s, r, &w, err);
         vec_remove(&r->parked, i);
     }

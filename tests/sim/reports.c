@@ -96,6 +96,33 @@ static bool has_all(struct sim *s, int n, int index)
            ids_contain(p->replicas, p->replicas_count, n) && holds_promises(s, r);
 }
 
+/* A member lost records without a trace, and the only other one may not be running. */
+static bool may_lack_records(const struct sim *s, const struct image_partition *old)
+{
+    bool harmed = false;
+    for (int n = 0; n < s->plan.nodes; n++)
+        harmed = harmed || (s->nodes[n].lossy && partition_has_member(old, n));
+    return harmed && old->isr_count + old->elr_count < REPLICAS && s->plan.script == NULL;
+}
+
+/* A leader that was away during such an election may learn of a commit only afterwards. */
+static void absence_note(struct sim *s, int index, const struct image_partition *old)
+{
+    struct unseen unseen = {.epoch = old->leader_epoch};
+    for (int n = 0; n < s->plan.nodes; n++)
+        if (has_all(s, n, index))
+            unseen.offset =
+                MAX(unseen.offset,
+                    log_end_offset(partition_log(s->nodes[n].replicas[index].partition)));
+    s->promises[index].unseen = unseen;
+}
+
+void check_commit(struct sim *s, int index, const struct parked *w)
+{
+    const struct unseen *unseen = &s->promises[index].unseen;
+    s->beyond_promise |= w->leader_epoch < unseen->epoch && w->end_offset > unseen->offset;
+}
+
 void check_election(struct sim *s, int index, const struct image_partition *old)
 {
     const struct image_partition *p = committed_partition(s, index);
@@ -106,18 +133,15 @@ void check_election(struct sim *s, int index, const struct image_partition *old)
     s->seen.outsiders += !partition_has_member(old, p->leader);
     if (!partition_has_member(old, p->leader)) /* it may have missed a deletion of records */
         s->promises[index].deleted_to = 0;
+    if (may_lack_records(s, old) && has_all(s, p->leader, index))
+        absence_note(s, index, old);
     if (is_readable(s, winner) ? holds_promises(s, winner) : winner->reported_all)
         return;
-    bool harmed = false;
-    int members = old->isr_count + old->elr_count;
-    for (int n = 0; n < s->plan.nodes; n++) {
+    for (int n = 0; n < s->plan.nodes; n++)
         if (has_all(s, n, index))
             fail(s, "node %d leads partition %d, but only node %d has all records", p->leader,
                  index, n);
-        harmed = harmed || (s->nodes[n].lossy && partition_has_member(old, n));
-    }
-    /* A member lost records without a trace, and the only other one is not running. */
-    if (harmed && members < REPLICAS && s->plan.script == NULL)
+    if (may_lack_records(s, old))
         s->beyond_promise = true;
     else
         fail(s, "node %d leads partition %d, and lacks records", p->leader, index);

@@ -322,6 +322,10 @@ struct promises {
     int64_t served_stable;          /* last stable offset */
     int64_t seen_stable, stable_ms; /* last stable offset seen on any leader; when it last grew */
     int32_t leader_of_epoch[LEADER_EPOCHS];
+    struct unseen {
+        int32_t epoch;
+        int64_t offset;
+    } unseen; /* an election found no records of earlier epochs from this offset on */
 };
 
 /* A producer's record. */
@@ -493,6 +497,8 @@ void check_election(struct sim *s, int index, const struct image_partition *old)
 /* Whether the replica has all records that were acknowledged or read. */
 bool holds_promises(struct sim *s, const struct replica *r);
 void check_leads(struct sim *s, const struct replica *r);
+/* Ends the run if a replaced leader commits what no running node had at the election. */
+void check_commit(struct sim *s, int index, const struct parked *w);
 void check_acked(struct sim *s, int64_t id, int64_t offset);
 void check_read(struct sim *s, const struct replica *r);
 void check_end(struct sim *s, int index);
