@@ -1,6 +1,7 @@
 /* When a move ends beside replicas that are not in sync. */
 #include "coord/image/demotion.h"
 #include "coord/image/image_resources.h"
+#include "coord/image/move_end.h"
 #include "proto/handover.h"
 #include "tests/unit/coord/metadata/metadata_kit.h"
 
@@ -109,6 +110,21 @@ TEST(the_leader_hands_over_to_a_replica_that_is_in_sync)
     assert_int_equal(partition(&k)->successor, 3);
     hand_over(&k);
     assert_false(moves(&k));
+    kit_deinit(&k);
+}
+
+TEST(without_a_leader_a_move_waits_for_all_its_replicas)
+{
+    struct kit k;
+    begin(&k, LEVEL_NOW, "3", 3);
+    replace_beside_a_stuck_one(&k);
+    struct image_partition p = *partition(&k);
+    assert_ids(p.replicas, p.replicas_count, 1, 2, 4, 3);
+    const uint32_t all = 0xf, without_2 = 0xd;
+    assert_true(move_may_end(kit_image(&k), &p, 2, without_2));
+    p.leader = -1;
+    assert_false(move_may_end(kit_image(&k), &p, 2, without_2));
+    assert_true(move_may_end(kit_image(&k), &p, 2, all));
     kit_deinit(&k);
 }
 
