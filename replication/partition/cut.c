@@ -15,14 +15,13 @@
  * 1. Another copy is known. Either the store has the record: TIER_TAIL, and what STORE_* and a
  *    tiered follower that starts over drop below the store's end. Or the leader has the record, or
  *    what replaced it in a compaction, and this follower copies the log again: LEADER_PURGED,
- *    TXN_COMPACTED, THINNER, UNCOMPARED, TIER_OFF, and OUT_OF_RANGE for a follower that lacks the
- *    beginning of the log. A member of the ISR or ELR must not copy again, because it could be
- *    elected in the middle. The table refuses the first five reasons in the ISR. It does not ask
- *    about the ELR, because the evidence does not reach an eligible replica that has its records.
- *    LEADER_PURGED needs a log that lacks committed records (but see 4). A replica that is
- *    eligible, or would become so, never asks for TXN_COMPACTED, THINNER or UNCOMPARED. The leader
- *    causes the other two only outside the ISR, and while that has min.insync.replicas members; the
- *    ELR is empty then.
+ *    TXN_COMPACTED, THINNER, TIER_OFF, and OUT_OF_RANGE for a follower that lacks the beginning of
+ *    the log. A member of the ISR or ELR must not copy again, because it could be elected in the
+ *    middle. The table refuses the first four reasons in the ISR. It does not ask about the ELR,
+ *    because the evidence does not reach an eligible replica that has its records. LEADER_PURGED
+ *    needs a log that lacks committed records (but see 4). A replica that is eligible, or would
+ *    become so, never asks for TXN_COMPACTED or THINNER. The leader causes the other two only
+ *    outside the ISR, and while that has min.insync.replicas members; the ELR is empty then.
  * 2. It is deleted already: it is below the leader's log start (OUT_OF_RANGE).
  * 3. The leader lacks it (DIVERGED, OUT_OF_RANGE, STORE_*). That takes an unclean election, a crash
  *    of all copies with write.caching, or disks that lost what they had synced. The follower gives
@@ -31,7 +30,7 @@
  *    A follower does not always know that, for example after a crash, and then lacks those values.
  * 4. The partition is a mirror's copy, and its source has another history: after a failover
  *    (MIRROR_END), after a loss there (SOURCE_LOST), or where it deleted records before they were
- *    copied (LOST_RANGE, OTHER_BATCH). Or a copy has to be made again (SOURCE_PURGED,
+ *    copied (LOST_RANGE, OTHER_BATCH, UNCOMPARED). Or a copy has to be made again (SOURCE_PURGED,
  *    COMPACTED). Only the leader makes the SOURCE_* cuts. Its followers, also eligible ones, then
  *    cut as in 1 to 3. What the cluster has written since a promotion never goes for these reasons
  *    while it is promoted. It goes with MIRROR_END once the topic follows the other site again.

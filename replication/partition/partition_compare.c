@@ -1,6 +1,7 @@
 /* See partition_compare.h. */
 #include "replication/partition/partition_compare.h"
 
+#include "proto/base/logging.h"
 #include "proto/records.h"
 #include "replication/log/log_parts.h"
 #include "replication/partition/cut.h"
@@ -242,21 +243,35 @@ enum error_code partition_compare_records(struct partition *p, int64_t offset, s
 
 /* --- Answers --- */
 
-/* Step 5. Only metadata that has the upload tells whether the commit has waited for this replica. */
-static enum error_code skip_stored(struct partition *p, int64_t tail_offset,
-                                   struct partition_effects *fx)
+static enum error_code set_uncompared_aside(struct partition *p, struct partition_effects *fx)
+{
+    char kept[FS_PATH_MAX];
+    struct cut cut = {CUT_UNCOMPARED, log_first_base_offset(p->log), .empties = true,
+                      .start_offset = p->tier.start_offset, .kept = kept};
+    enum error_code err = partition_cut(p, &cut, fx);
+    if (err == ERR_NONE)
+        LOG_WARN("a log that may have records of a lost range is set aside",
+                 "topic=%s partition=%d kept=%s", p->topic, p->index, kept);
+    return err;
+}
+
+/* Step 5. It goes by this replica's own head, because only the metadata that came with that tells
+ * whether the commit of those records has waited for this replica. */
+static enum error_code skip_stored(struct partition *p, struct partition_effects *fx)
 {
     const struct partition_state *s = &p->state;
-    if (tail_offset > p->tier.end_offset)
+    struct partition_compare *c = &p->compare;
+    int64_t refused = next_offset(p), end = MIN(p->tier.end_offset, log_end_offset(p->log));
+    if (end <= refused)
         return ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
-    bool committed = p->high_watermark >= MIN(tail_offset, log_end_offset(p->log)) || s->eligible ||
-                     partition_node_in(s->isr, s->isr_count, p->node_id);
-    if (committed) {
-        p->compare.offset = tail_offset;
-        return ERR_NONE;
-    }
-    struct cut cut = cut_to_start_over(p, CUT_UNCOMPARED, tail_offset);
-    return partition_cut(p, &cut, fx);
+    if (refused < c->batches_offset) /* the leader's disk may begin before the store's end */
+        c->offset = MIN(end, c->batches_offset);
+    else if (p->high_watermark >= end || s->eligible ||
+             partition_node_in(s->isr, s->isr_count, p->node_id))
+        c->offset = end;
+    else
+        return set_uncompared_aside(p, fx);
+    return ERR_NONE;
 }
 
 /* What the leader no longer has on its disk cannot be compared. If it refuses for another reason,
@@ -264,17 +279,18 @@ static enum error_code skip_stored(struct partition *p, int64_t tail_offset,
 static enum error_code skip_refused(struct partition *p, const struct fetched *answer,
                                     struct partition_effects *fx)
 {
-    struct partition_compare *c = &p->compare;
     bool tiered = answer->error_code == ERR_OFFSET_MOVED_TO_TIERED_STORAGE;
-    int64_t start = tiered ? answer->tail_offset : answer->log_start_offset;
-    if (c->step != COMPARE_BATCHES || start <= next_offset(p))
-        c->step = COMPARE_DONE;
-    else if (!tiered || !compares_batches(p))
-        c->offset = start;
-    else if (next_offset(p) < c->batches_offset) /* the leader's disk may begin before the tail */
-        c->offset = MIN(start, c->batches_offset);
+    bool goes_on = p->compare.step == COMPARE_BATCHES;
+    if (goes_on && tiered && compares_batches(p) &&
+        next_offset(p) < p->state.mirror.lost_end_offset)
+        return skip_stored(p, fx);
+    int64_t start = answer->log_start_offset;
+    if (tiered) /* a full answer has no tail */
+        start = answer->tail_offset >= 0 ? answer->tail_offset : p->tier.end_offset;
+    if (goes_on && start > next_offset(p))
+        p->compare.offset = start;
     else
-        return skip_stored(p, start, fx);
+        p->compare.step = COMPARE_DONE;
     return ERR_NONE;
 }
 

@@ -26,7 +26,8 @@
  *    and eligible replicas are treated as in step 3.
  * 5. What the leader has only in the store cannot be compared. A member of the ISR or an eligible
  *    replica has those very records, because their commit has waited for it. Any other follower
- *    knows that only below its high watermark. If it has more, it copies the tail anew.
+ *    knows that only below its high watermark. If it has more, and a range was lost since, it sets
+ *    its log aside and copies the tail anew.
  *
  * Steps 2 to 5 go together, in the order of the offsets.
  *

@@ -1,6 +1,8 @@
 /* A follower whose log differs from its new leader's where the leader epochs do not tell. */
 #include "tests/unit/replication/mirror_fixture.h"
 
+#include <sys/stat.h>
+
 /* A leader and its follower have the same log of a source. The follower then misses all
  * metadata. */
 struct pair {
@@ -505,12 +507,13 @@ LOG_TEST(a_refused_comparison_cuts_nothing_if_its_records_have_left_the_disk_mea
 }
 
 /* The follower has the offsets 0 to 9, and their epochs are confirmed. */
-static struct pair pair_with_store(int64_t watermark, int isr_count, struct partition_mirroring m)
+static struct pair pair_with_store(int64_t watermark, int isr_count, int64_t lost_end_offset)
 {
     struct pair pair = pair_open(10, 10, watermark);
     lead(pair.leader, isr_count, FOLLOWS);
     assert_int_equal(follower_follows(pair, isr_count), ERR_NONE);
-    pair.follower->state.mirror = m;
+    pair.follower->state.mirror.lost_offset = MAX(lost_end_offset - 2, 0);
+    pair.follower->state.mirror.lost_end_offset = lost_end_offset;
     pair.follower->tier.end_offset = 8;
     partition_compare_begin(pair.follower);
     pair.follower->compare.step = COMPARE_BATCHES;
@@ -531,34 +534,46 @@ static int64_t sent_to_tail(struct pair pair, int64_t tail_offset, enum error_co
     return offset;
 }
 
-LOG_TEST(a_follower_keeps_what_it_cannot_compare_only_if_that_is_committed)
+static int find_first_segment(void *size, const char *name)
 {
-    enum { BEHIND, COMMITTED, IN_ISR, ELIGIBLE, CASES };
-    for (int i = 0; i < CASES; i++) {
-        struct pair pair = pair_with_store(i == COMMITTED ? 8 : 4, i == IN_ISR ? 3 : 1, FOLLOWS);
+    char path[FS_PATH_MAX];
+    struct stat st;
+    snprintf(path, sizeof(path), "%s/%s/00000000000000000000.log", test_folder, name);
+    if (strstr(name, "-stray") != NULL && stat(path, &st) == 0)
+        *(int64_t *)size = st.st_size;
+    return 0;
+}
+
+/* The store may have lost an object, so nothing is deleted. A full answer names no tail. */
+LOG_TEST(after_a_lost_range_a_follower_sets_aside_what_it_cannot_compare)
+{
+    enum { BEHIND, NO_LOSS, COMMITTED, IN_ISR, ELIGIBLE, CASES };
+    for (int k = 0; k < 2 * CASES; k++) {
+        int i = k / 2;
+        struct pair pair =
+            pair_with_store(i == COMMITTED ? 8 : 4, i == IN_ISR ? 3 : 1, i == NO_LOSS ? 0 : 20);
+        int64_t size = log_size_bytes(pair.follower->log), aside = 0;
         pair.follower->state.eligible = i == ELIGIBLE;
-        assert_int_equal(sent_to_tail(pair, 8, ERR_NONE), i == BEHIND ? 0 : 8);
+        assert_int_equal(sent_to_tail(pair, k % 2 ? 8 : -1, ERR_NONE), i == BEHIND ? 0 : 8);
         assert_int_equal(log_end_offset(pair.follower->log), i == BEHIND ? 0 : 10);
+        assert_int_equal(fs_real.list(NULL, test_folder, find_first_segment, &aside), 0);
+        assert_int_equal(aside, i == BEHIND ? size : 0);
         pair_close(pair);
     }
 }
 
 LOG_TEST(metadata_from_before_the_upload_does_not_tell_whether_it_is_committed)
 {
-    for (int isr_count = 1; isr_count <= 3; isr_count += 2) {
-        struct pair pair = pair_with_store(4, isr_count, FOLLOWS);
-        assert_int_equal(sent_to_tail(pair, 10, ERR_OFFSET_MOVED_TO_TIERED_STORAGE), 3);
-        assert_int_equal(log_end_offset(pair.follower->log), 10);
-        pair_close(pair);
-    }
+    struct pair pair = pair_with_store(4, 3, 20);
+    assert_int_equal(sent_to_tail(pair, 10, ERR_NONE), 8);
+    assert_int_equal(sent_to_tail(pair, 10, ERR_OFFSET_MOVED_TO_TIERED_STORAGE), 8);
+    pair_close(pair);
 }
 
 /* The leader's disk may begin before the tail. */
 LOG_TEST(an_old_range_in_the_store_does_not_end_the_comparison_at_the_watermark)
 {
-    struct partition_mirroring m = FOLLOWS;
-    m.lost_end_offset = 2;
-    struct pair pair = pair_with_store(6, 1, m);
+    struct pair pair = pair_with_store(6, 1, 2);
     assert_int_equal(sent_to_tail(pair, 8, ERR_NONE), 5);
     pair_close(pair);
 }
