@@ -68,7 +68,7 @@ void produce_check(struct sim *s, struct replica *r)
             err = done ? ERR_NONE : ERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND;
         }
         if (err == ERR_NONE)
-            check_commit(s, r->index, &w);
+            check_commit(s, r, &w);
         produce_answer(s, r, &w, err);
         vec_remove(&r->parked, i);
     }

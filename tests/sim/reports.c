@@ -109,18 +109,21 @@ static bool may_lack_records(const struct sim *s, const struct image_partition *
 static void absence_note(struct sim *s, int index, const struct image_partition *old)
 {
     struct unseen unseen = {.epoch = old->leader_epoch};
-    for (int n = 0; n < s->plan.nodes; n++)
+    for (int n = 0; n < s->plan.nodes; n++) {
+        const struct replica *r = &s->nodes[n].replicas[index];
         if (has_all(s, n, index))
-            unseen.offset =
-                MAX(unseen.offset,
-                    log_end_offset(partition_log(s->nodes[n].replicas[index].partition)));
+            unseen.offset = MAX(unseen.offset, log_end_offset(partition_log(r->partition)));
+        else if (partition_is_sure_of(old, n) && is_readable(s, r))
+            unseen.ends[n] = log_end_offset(partition_log(r->partition));
+    }
     s->promises[index].unseen = unseen;
 }
 
-void check_commit(struct sim *s, int index, const struct parked *w)
+void check_commit(struct sim *s, const struct replica *r, const struct parked *w)
 {
-    const struct unseen *unseen = &s->promises[index].unseen;
-    s->beyond_promise |= w->leader_epoch < unseen->epoch && w->end_offset > unseen->offset;
+    const struct unseen *unseen = &s->promises[r->index].unseen;
+    s->beyond_promise |= w->leader_epoch < unseen->epoch && w->end_offset > unseen->offset &&
+                         w->end_offset <= unseen->ends[r->node];
 }
 
 void check_election(struct sim *s, int index, const struct image_partition *old)

@@ -325,6 +325,7 @@ struct promises {
     struct unseen {
         int32_t epoch;
         int64_t offset;
+        int64_t ends[NODES_MAX]; /* of the members that were away */
     } unseen; /* an election found no records of earlier epochs from this offset on */
 };
 
@@ -498,7 +499,7 @@ void check_election(struct sim *s, int index, const struct image_partition *old)
 bool holds_promises(struct sim *s, const struct replica *r);
 void check_leads(struct sim *s, const struct replica *r);
 /* Ends the run if a replaced leader commits what no running node had at the election. */
-void check_commit(struct sim *s, int index, const struct parked *w);
+void check_commit(struct sim *s, const struct replica *r, const struct parked *w);
 void check_acked(struct sim *s, int64_t id, int64_t offset);
 void check_read(struct sim *s, const struct replica *r);
 void check_end(struct sim *s, int index);
