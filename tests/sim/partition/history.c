@@ -205,6 +205,28 @@ static bool has_other_batch(const struct cluster *c, const struct batch_header *
     return false;
 }
 
+/* An unclean leader may have copied a batch by itself, after the source had compacted it. What it
+ * did not get is then missing as if it had been the only leader. */
+static void thinner_learn(struct node *node, struct slice batch, const struct batch_header *h,
+                          int64_t from)
+{
+    struct cluster *c = node->c, *source = &c->w->clusters[c == &c->w->clusters[0]];
+    struct record_iter it = records_of(batch);
+    struct record r;
+    bool more = record_next(&it, &r) > 0;
+    for (int64_t at = MAX(from, log_cleaned_offset(node->p->log)); at < batch_next_offset(h);
+         at++) {
+        while (more && h->base_offset + r.offset_delta < at)
+            more = record_next(&it, &r) > 0;
+        struct entry *e = &c->history.items[at];
+        if ((more && h->base_offset + r.offset_delta == at) ||
+            !has_epoch(source, at, e->header.leader_epoch) || !compaction_may_remove(source, at))
+            continue;
+        e->may_lack = e->never_copied = true;
+        e->replaced |= source->history.items[at].replaced;
+    }
+}
+
 /* The history ends where the new leader's log ends or differs. */
 static void history_cut(struct node *node)
 {
@@ -215,8 +237,11 @@ static void history_cut(struct node *node)
     if (c->unclean_step > 0)
         deleted_forget(node);
     while (batch_at(node, end, &bytes, &h) && !has_other_batch(c, &h) &&
-           history_has(c, buffer_slice(&bytes), &h))
+           history_has(c, buffer_slice(&bytes), &h)) {
+        if (c->w->plan.compacts && c->unclean_step > 0 && copies(node))
+            thinner_learn(node, buffer_slice(&bytes), &h, end);
         end = batch_next_offset(&h);
+    }
     buffer_deinit(&bytes);
     /* A batch that differs may begin below the leader's start. */
     for (int64_t at = h.base_offset; at < end && end < batch_next_offset(&h); at++)
