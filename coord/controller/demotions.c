@@ -36,7 +36,7 @@ struct watched {
     int64_t inactive_ms; /* the last time at which it was fenced or silent */
     int64_t judged_ms;
     int64_t slow_ms;             /* it rises while the broker is slow, and falls otherwise */
-    bool on_trial;               /* it is slow, but not for long enough */
+    bool pauses;                 /* it is slow, but not for long enough */
     int64_t sick_ms;             /* the last time at which its demotion was justified */
     uint64_t folders;            /* those that are meant; 0: the whole broker, or none */
     int64_t demote_ms, fence_ms; /* such a command is not proposed before */
@@ -188,7 +188,7 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
     lease_renew(w, img, b, now_ms);
     return (struct health_advice){.measure = d->suspect,
                                   .folders = w->folders,
-                                  .pauses = w->on_trial,
+                                  .pauses = w->pauses,
                                   .lease_age_ms = now_ms - w->leased_ms};
 }
 
@@ -202,29 +202,29 @@ static int64_t wait_ms(int32_t count)
 /* Slowness counts only if it is seen most of the time, since single measurements scatter. The same
  * measure holds for a demoted broker, or one that was good enough before might never return. The
  * growing wait keeps one at the limit from coming and going. */
-static void slowness_weigh(struct watched *w, struct health_verdict *v, int64_t now_ms)
+static struct health_verdict judge(struct watched *w, const struct health_view *view,
+                                   struct health_broker *seen, int64_t now_ms)
 {
     int64_t passed_ms = now_ms - w->judged_ms;
     w->judged_ms = now_ms;
-    w->on_trial = false;
-    if (v->found[DEMOTION_SLOW] == 0) {
+    seen->on_trial = w->slow_ms + passed_ms < SLOW_LASTS_MS;
+    struct health_verdict v = health_judge(view, seen);
+    if (v.slow != 0) {
+        w->slow_ms = MIN(w->slow_ms + passed_ms, (int64_t)(2 * SLOW_LASTS_MS));
+        w->pauses = seen->on_trial;
+    } else {
         w->slow_ms = MAX(w->slow_ms - 2 * passed_ms, (int64_t)0);
-        return;
+        w->pauses = false;
     }
-    w->slow_ms = MIN(w->slow_ms + passed_ms, (int64_t)(2 * SLOW_LASTS_MS));
-    w->on_trial = w->slow_ms < SLOW_LASTS_MS;
-    if (w->on_trial && v->kind == DEMOTION_SLOW)
-        v->kind = DEMOTION_NONE;
+    return v;
 }
 
 static uint64_t folders_meant(struct watched *w, const struct health_verdict *v, int64_t now_ms)
 {
-    uint64_t slow = v->found[DEMOTION_SLOW];
-    uint64_t worse = v->found[DEMOTION_UNREACHED] | v->found[DEMOTION_STUCK];
-    uint64_t meant = folders_hold(w, w->on_trial ? worse : worse | slow, now_ms);
+    uint64_t meant = folders_hold(w, v->folders, now_ms);
     /* Slow folders are listed during their trial, so that the demotion need not wait. */
     if (v->kind == DEMOTION_NONE)
-        meant |= slow;
+        meant |= v->slow;
     return (v->in_use & ~meant) != 0 ? meant : 0;
 }
 
@@ -325,11 +325,10 @@ bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms
     d->suspect = false;
     FOR_EACH (seen, heard.items, heard.count) {
         const struct image_broker *b = image_find_broker(img, seen->node_id);
-        struct health_verdict verdict = health_judge(&view, seen);
+        struct watched *w = watched_get(d, img, b, now_ms);
+        struct health_verdict verdict = judge(w, &view, seen, now_ms);
         verdict.fails_over &= level_of(img) >= LEVEL_MILD_DEMOTIONS;
         d->suspect |= verdict.suspect;
-        struct watched *w = watched_get(d, img, b, now_ms);
-        slowness_weigh(w, &verdict, now_ms);
         ends |= verdict_follow(w, b, &verdict, now_ms, fx);
         stale_fence(w, b, &verdict, now_ms, fx);
     }

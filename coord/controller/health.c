@@ -25,7 +25,7 @@ PRINTF(4, 5)
 static void find(struct health_verdict *out, enum demotion_kind kind, uint64_t folders,
                  const char *format, ...)
 {
-    out->found[kind] |= folders;
+    out->folders |= folders;
     out->suspect = true;
     if (kind <= out->kind)
         return;
@@ -34,6 +34,16 @@ static void find(struct health_verdict *out, enum demotion_kind kind, uint64_t f
     va_start(arguments, format);
     vsnprintf(out->cause, sizeof(out->cause), format, arguments);
     va_end(arguments);
+}
+
+/* Slowness becomes a finding only after its trial. */
+static void find_slow(const struct health_broker *b, struct health_verdict *out, uint64_t folders,
+                      const char *cause)
+{
+    out->slow |= folders;
+    out->suspect = true;
+    if (!b->on_trial)
+        find(out, DEMOTION_SLOW, folders, "%s", cause);
 }
 
 /* --- Folders --- */
@@ -146,10 +156,12 @@ static void folders_judge(const struct health_view *v, const struct health_broke
             find(out, DEMOTION_STUCK, bit, "writes or syncs hang in the log folder " SLICE_FMT,
                  SLICE_ARG(path));
         } else if (is_slow(v, b, f, true)) {
-            find(out, DEMOTION_SLOW, bit,
-                 "the log folder " SLICE_FMT " is far slower than those of other brokers: "
-                 "a sync takes %lld ms",
-                 SLICE_ARG(path), (long long)(cost_us(f) / 1000));
+            char cause[DEMOTION_CAUSE_SIZE];
+            snprintf(cause, sizeof(cause),
+                     "the log folder " SLICE_FMT " is far slower than those of other brokers: "
+                     "a sync takes %lld ms",
+                     SLICE_ARG(path), (long long)(cost_us(f) / 1000));
+            find_slow(b, out, bit, cause);
         } else {
             out->suspect |= f->stalled_ms >= SUSPECT_MS || is_slow(v, b, f, false);
         }
@@ -236,7 +248,7 @@ static bool losses_judge(const struct health_view *v, const struct health_broker
     }
     if (lossy < 2 || 2 * lossy <= peers || 2 * elsewhere >= peers)
         return false;
-    find(out, DEMOTION_SLOW, HEALTH_ALL_FOLDERS, "its links to other brokers lose packets");
+    find_slow(b, out, HEALTH_ALL_FOLDERS, "its links to other brokers lose packets");
     return true;
 }
 

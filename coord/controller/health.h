@@ -60,7 +60,8 @@ struct health_broker {
     int links_count;
     struct health_stood stood;
     enum demotion_kind demoted; /* as the metadata has it */
-    bool hung; /* that demotion rests on a hang, so peers that begin to hang do not excuse it */
+    bool hung;     /* that demotion rests on a hang, so peers that begin to hang do not excuse it */
+    bool on_trial; /* slowness would not have lasted long enough to count */
     int64_t active_ms;       /* for how long it has been active, with hellos in time */
     int64_t log_behind_ms;   /* for how long it has applied none of the entries that it lacks */
     int64_t roles_behind_ms; /* the same for the roles of its replicas */
@@ -75,9 +76,10 @@ struct health_view {
 };
 
 struct health_verdict {
-    enum demotion_kind kind;        /* the worst that was found */
-    uint64_t found[DEMOTION_KINDS]; /* health_folder_bit() of the folders with each kind */
-    uint64_t in_use;                /* the folders that have not failed */
+    enum demotion_kind kind; /* the worst that was found */
+    uint64_t folders;        /* health_folder_bit() of those with a finding */
+    uint64_t slow;           /* those that are slow, also if that is no finding yet */
+    uint64_t in_use;         /* the folders that have not failed */
 
     bool hangs;      /* one of its folders does */
     bool stale;      /* it cannot learn that it has lost its roles, so it must be fenced */
