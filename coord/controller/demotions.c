@@ -78,16 +78,11 @@ static uint64_t folders_hold(struct watched *w, uint64_t folders, int64_t now_ms
     return folders;
 }
 
-static bool is_failed_over(const struct image *img, const struct image_demotion *has)
-{
-    return has->fails_over || level_of(img) < LEVEL_MILD_DEMOTIONS;
-}
-
 /* A new controller knows of earlier verdicts only what the metadata has. */
 static void watched_inherit(struct watched *w, const struct image *img,
                             const struct image_demotion *has, int64_t now_ms)
 {
-    w->seen.hung = has->kind == DEMOTION_STUCK && is_failed_over(img, has);
+    w->seen.hung = has->kind == DEMOTION_STUCK && demotion_is_abrupt(img, has);
     if (has->kind != DEMOTION_NONE && slice_is_null(has->partitions))
         (void)folders_hold(w, HEALTH_ALL_FOLDERS, now_ms);
 }
@@ -162,7 +157,7 @@ static void lease_renew(struct watched *w, const struct image *img, const struct
     w->relieved = broker_is_relieved(img, b->node_id);
     if (!w->relieved || w->roles.index >= w->relieved_index)
         w->leased_ms = now_ms;
-    else if (is_failed_over(img, &b->demotion))
+    else if (demotion_is_abrupt(img, &b->demotion))
         w->leased_ms = LONG_AGO_MS;
 }
 

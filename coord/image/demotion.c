@@ -120,11 +120,15 @@ int demotion_rank(const struct image *img, struct uuid topic_id, int32_t index, 
     return 2 * d->kind + (commits_alone ? 1 : DEMOTION_KINDS);
 }
 
+bool demotion_is_abrupt(const struct image *img, const struct image_demotion *d)
+{
+    return d->fails_over || level_of(img) < LEVEL_MILD_DEMOTIONS;
+}
+
 bool demotion_hands_over(const struct image *img, struct uuid topic_id, int32_t index,
                          int32_t leader, int32_t successor)
 {
-    return level_of(img) >= LEVEL_MILD_DEMOTIONS &&
-           !demotion_fails_over(img, topic_id, index, leader) &&
+    return !demotion_is_abrupt(img, of_replica(img, topic_id, index, leader)) &&
            demotion_rank(img, topic_id, index, successor) <
                demotion_rank(img, topic_id, index, leader);
 }
