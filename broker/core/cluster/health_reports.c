@@ -12,6 +12,7 @@
 #include "replication/replicas/writer.h"
 
 #define PROBE_MS 200
+#define REPLACED DEMOTION_KINDS /* for its clients, that is worse than any demotion */
 
 struct health_reports {
     const struct link_parts *parts;
@@ -20,17 +21,17 @@ struct health_reports {
     struct health_advice advice;
     struct health_standstill stood;
     int64_t probed_ms, turned_ms;
-    int64_t needed_ms; /* the last time at which clients had no better broker to go to */
-    bool held_up;      /* a folder that hangs holds up a network thread */
-    bool stale;        /* the controller has fenced it, and knows that its metadata is old */
-    bool serves;       /* it has had a lease since its clients were last sent away */
-    enum demotion_kind demoted; /* in the image whose roles it has taken over */
+    int64_t needed_ms;        /* the last time at which clients had no better broker to go to */
+    bool held_up;             /* a folder that hangs holds up a network thread */
+    bool stale;               /* the controller has fenced it, and knows that its metadata is old */
+    enum demotion_kind worst; /* its state since it last had a lease, or REPLACED */
 };
 
 struct health_reports *health_reports_start(const struct link_parts *parts)
 {
     struct health_reports *h = mem_zalloc(sizeof(*h));
     h->parts = parts;
+    h->worst = REPLACED;
     h->session_ms = config_number(parts->config, CONFIG_SESSION_TIMEOUT_MS);
     h->pings = pings_start(&(struct pings_parts){parts->self, parts->peers, parts->quorum,
                                                  parts->thread, health_stall_ms(h->session_ms)});
@@ -86,22 +87,19 @@ static bool is_replaced(struct health_reports *h, bool leased) ON(NET)
 }
 
 /* Requests that wait on a broker without roles may never end, and a network thread may hang in a
- * write. Clients would wait for their timeouts. A closed connection sends them elsewhere. A slow
- * broker answers them itself. */
+ * write. Clients would wait for their timeouts. A closed connection sends them elsewhere, each
+ * time that its state gets worse. A slow broker answers them itself. */
 static void clients_release(struct health_reports *h, const struct image *img) ON(NET)
 {
     const struct self *self = h->parts->self;
-    enum demotion_kind demoted = broker_demotion(img, self->id);
-    bool leased = self_has_lease(self);
-    bool replaced = is_replaced(h, leased) && h->serves;
-    if ((replaced || demoted > MAX(h->demoted, (enum demotion_kind)DEMOTION_SLOW)) &&
-        !atomic_load(&self->resigned)) {
+    bool leased = self_has_lease(self), replaced = is_replaced(h, leased);
+    enum demotion_kind state = replaced ? REPLACED : broker_demotion(img, self->id);
+    if (state > MAX(h->worst, (enum demotion_kind)DEMOTION_SLOW) && !atomic_load(&self->resigned)) {
         LOG_INFO("closing the connections of clients", "reason=%s",
                  replaced ? "no_lease" : "demoted");
         h->parts->disconnect(h->parts->arg);
     }
-    h->demoted = demoted;
-    h->serves = leased || (h->serves && !replaced);
+    h->worst = leased ? state : MAX(h->worst, state);
 }
 
 void health_reports_turn(struct health_reports *h)
@@ -116,7 +114,8 @@ void health_reports_turn(struct health_reports *h)
     if (img == NULL) /* it has had no roles yet */
         return;
     if (atomic_load(&self->broker_epoch) >= 0)
-        pings_turn(h->pings, img, h->advice.measure || (h->serves && !self_has_lease(self)));
+        pings_turn(h->pings, img,
+                   h->advice.measure || (h->worst != REPLACED && !self_has_lease(self)));
     clients_release(h, img);
     image_unref(img);
 }
