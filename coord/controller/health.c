@@ -232,21 +232,25 @@ static bool target_is_blamed(const struct health_view *v, const struct health_br
     return !both_ways || to->node_id > from->node_id;
 }
 
-/* Returns whether its links to most peers lose packets, while most links between them lose none. */
+/* Whether the peer loses packets on its link to this broker, and on no other. */
+static bool loses_only_with(const struct health_broker *peer, const struct health_broker *b)
+{
+    bool elsewhere = false;
+    FOR_EACH (link, peer->links, peer->links_count)
+        elsewhere |= link->peer != b->node_id && keeps_losing(link);
+    return !elsewhere && link_of(b, peer).losses + link_of(peer, b).losses >= HEALTH_LOSSES;
+}
+
+/* Returns whether most peers lose packets only with it. One alone may be the cause itself. */
 static bool losses_judge(const struct health_view *v, const struct health_broker *b,
                          struct health_verdict *out)
 {
-    int lossy = 0, elsewhere = 0, peers = v->count - 1;
+    int witnesses = 0;
     FOR_EACH (peer, v->brokers, v->count) {
-        int outward = link_of(b, peer).losses;
-        out->suspect |= outward > 0;
-        lossy += outward + link_of(peer, b).losses >= HEALTH_LOSSES;
-        bool other = false;
-        FOR_EACH (link, peer->links, peer->links_count)
-            other |= peer != b && link->peer != b->node_id && keeps_losing(link);
-        elsewhere += other;
+        out->suspect |= link_of(b, peer).losses > 0;
+        witnesses += loses_only_with(peer, b);
     }
-    if (lossy < 2 || 2 * lossy <= peers || 2 * elsewhere >= peers)
+    if (witnesses < 2 || 2 * witnesses < v->count)
         return false;
     find_slow(b, out, HEALTH_ALL_FOLDERS, "its links to other brokers lose packets");
     return true;
