@@ -204,7 +204,7 @@ static struct health_verdict judge(struct watched *w, const struct health_view *
     w->judged_ms = now_ms;
     seen->on_trial = w->slow_ms + passed_ms < SLOW_LASTS_MS;
     struct health_verdict v = health_judge(view, seen);
-    if (v.slow != 0) {
+    if (v.slow) {
         w->slow_ms = MIN(w->slow_ms + passed_ms, (int64_t)(2 * SLOW_LASTS_MS));
         w->pauses = seen->on_trial;
     } else {
@@ -217,9 +217,6 @@ static struct health_verdict judge(struct watched *w, const struct health_view *
 static uint64_t folders_meant(struct watched *w, const struct health_verdict *v, int64_t now_ms)
 {
     uint64_t meant = folders_hold(w, v->folders, now_ms);
-    /* Slow folders are listed during their trial, so that the demotion need not wait. */
-    if (v->kind == DEMOTION_NONE)
-        meant |= v->slow;
     return (v->in_use & ~meant) != 0 ? meant : 0;
 }
 

@@ -40,8 +40,7 @@ static void find(struct health_verdict *out, enum demotion_kind kind, uint64_t f
 static void find_slow(const struct health_broker *b, struct health_verdict *out, uint64_t folders,
                       const char *cause)
 {
-    out->slow |= folders;
-    out->suspect = true;
+    out->slow = out->suspect = true;
     if (!b->on_trial)
         find(out, DEMOTION_SLOW, folders, "%s", cause);
 }

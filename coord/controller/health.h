@@ -78,9 +78,9 @@ struct health_view {
 struct health_verdict {
     enum demotion_kind kind; /* the worst that was found */
     uint64_t folders;        /* health_folder_bit() of those with a finding */
-    uint64_t slow;           /* those that are slow, also if that is no finding yet */
     uint64_t in_use;         /* the folders that have not failed */
 
+    bool slow;       /* a folder or its links are, also if that is no finding yet */
     bool hangs;      /* one of its folders does */
     bool stale;      /* it cannot learn that it has lost its roles, so it must be fenced */
     bool fails_over; /* followers may get nothing from it, so it cannot hand over */
