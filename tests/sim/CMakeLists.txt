@@ -186,6 +186,7 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_partition 1798665776905        a cut forgets that a transaction's marker is not committed
 #   sim_partition 1798875295161        a follower returns when only the store has a lost range
 #   sim_partition 1798890871728        an unclean leader has copied a batch after its compaction
+#   sim_health 1798892071175           one entry ends a move, and takes the leader offline
 #   sim_flush 1798547838054            a full disk tears the journal's header
 #   sim_flush 1798547838539            a truncation syncs a file whose flush has just failed
 #   sim_quorum 100086                  a node is sent entries that it has only in its snapshot
@@ -211,7 +212,8 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_partition-1798942415246 sim_partition-1798942413599 sim_partition-1799242837752
              sim_partition-1799242839047 sim_partition-1799342972513 sim_partition-1799443086864
              sim_partition-1798663849607 sim_partition-1798665776905 sim-1798874392653
-             sim_partition-1798875295161 sim-1798875295495 sim_partition-1798890871728)
+             sim_partition-1798875295161 sim-1798875295495 sim_partition-1798890871728
+             sim_health-1798892071175)
   string(REPLACE "-" ";" both ${pair})
   list(GET both 0 program)
   list(GET both 1 seed)

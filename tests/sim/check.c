@@ -189,8 +189,13 @@ static void check_removal(struct sim *s, const struct image_partition *old,
         return;
     int64_t min_isr = topic_config_number(s->img, image_find_topic(s->img, SLICE(TOPIC)),
                                           "min.insync.replicas", NULL);
+    /* A join and the end are two changes. The same entry may tell of a failed disk after them. */
+    int in_sync = p->isr_count;
+    FOR_EACH (id, p->offline, p->offline_count)
+        in_sync += p->partition_epoch > old->partition_epoch + 2 &&
+                   among(*id, old->isr, old->isr_count) && !among(*id, p->isr, p->isr_count);
     if (level_of(s->img) < LEVEL_REPLACING_MOVES || new_copies < removed ||
-        p->isr_count < MAX(min_isr, (int64_t)2))
+        in_sync < MAX(min_isr, (int64_t)2))
         fail(s, "a move has ended with %d of %d replicas in sync", copies, p->replicas_count);
 }
 
