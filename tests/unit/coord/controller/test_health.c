@@ -562,6 +562,16 @@ KIT_TEST(slowness_has_to_last_also_beside_a_folder_that_hangs)
     assert_int_equal(of_other_folder(w), DEMOTION_STUCK);
 }
 
+KIT_TEST(a_folder_is_neither_listed_nor_avoided_before_its_slowness_has_lasted)
+{
+    struct world *w = *state;
+    w->of[1] = (struct harm){.two_folders = true, .sync_us = 500000};
+    assert_string_equal(after(w, 2000), ",,");
+    assert_int_equal(w->of[1].advice.folders, 0);
+    assert_string_equal(after(w, 1500), "slow,,");
+    assert_int_equal(w->of[1].advice.folders, health_folder_bit(0));
+}
+
 KIT_TEST(the_wait_of_one_folder_puts_off_no_demotion_of_the_others)
 {
     struct world *w = *state;

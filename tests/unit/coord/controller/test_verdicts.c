@@ -151,6 +151,17 @@ TEST(lost_packets_to_half_of_its_peers_demote_nobody)
     assert_int_equal(judged(&m).kind, DEMOTION_SLOW);
 }
 
+TEST(a_peer_that_loses_packets_elsewhere_too_is_no_witness)
+{
+    struct moment m;
+    all_well(&m, 5);
+    m.links[0][1].losses = m.links[0][2].losses = m.links[0][3].losses = HEALTH_LOSSES;
+    m.links[3][4].losses = HEALTH_LOSSES;
+    assert_int_equal(judged(&m).kind, DEMOTION_NONE);
+    m.links[0][4].losses = HEALTH_LOSSES;
+    assert_int_equal(judged(&m).kind, DEMOTION_SLOW);
+}
+
 TEST(a_lossy_broker_whose_link_falls_silent_stays_slow_and_hands_over)
 {
     struct moment m;
