@@ -56,6 +56,14 @@ void meter_synced(struct meter *m, int64_t began_us, int64_t now_us)
     mutex_unlock(&m->lock);
 }
 
+int64_t meter_last_us(struct meter *m)
+{
+    mutex_lock(&m->lock);
+    int64_t us = m->last_us;
+    mutex_unlock(&m->lock);
+    return us;
+}
+
 int64_t meter_quickest_us(struct meter *m, int64_t now_us)
 {
     mutex_lock(&m->lock);

@@ -36,4 +36,6 @@ void meter_synced(struct meter *m, int64_t began_us, int64_t now_us);
 struct folder_health meter_read(struct meter *m, int64_t now_us);
 /* As sync_us of struct folder_health. */
 int64_t meter_quickest_us(struct meter *m, int64_t now_us);
+/* The duration of the last sync that has ended. */
+int64_t meter_last_us(struct meter *m);
 struct folder_syncs meter_syncs(struct meter *m);

@@ -47,9 +47,9 @@ bool costs_favour_journal(int64_t sync_us, int64_t bytes)
     return bytes > 0 && bytes <= MIN(costs_sync_bytes(sync_us), (int64_t)COSTS_BYTES_MAX);
 }
 
-int64_t costs_weight(int64_t quickest_us)
+int64_t costs_weight(int64_t took_us)
 {
-    return MAX(quickest_us / ORDINARY_US, (int64_t)1);
+    return MAX(took_us / ORDINARY_US, (int64_t)1);
 }
 
 bool costs_favour_pauses(int64_t entries_a_second, int64_t syncs_a_second)

@@ -38,7 +38,7 @@ bool costs_favour_journal(int64_t sync_us, int64_t bytes);
 /* For how many flushes one counts when the folder decides whether to begin a journal. A slow disk
  * could never do as many as are asked for, and an overloaded one does fewer still. So this goes by
  * how long a sync takes, with its time in the disk's queue. */
-int64_t costs_weight(int64_t quickest_us);
+int64_t costs_weight(int64_t took_us);
 
 /* Whether flushes come so densely that the journal should gather them. Each commit costs the disk
  * and the CPU about the same, and so do the messages that follow it. */

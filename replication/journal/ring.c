@@ -111,10 +111,10 @@ bool ring_holds(bool held, int64_t entries_a_second, int64_t wanted, int64_t fre
 bool ring_is_demanded(struct ring_demand *d, int64_t flushes, int32_t wanted, int64_t now_ms)
 {
     if (now_ms - d->since_ms > DEMAND_MS)
-        *d = (struct ring_demand){.since_ms = now_ms, .waiting = d->waiting};
+        *d = (struct ring_demand){.since_ms = now_ms};
     d->flushes += flushes;
-    if (d->flushes < wanted && d->waiting < wanted)
+    if (d->flushes < wanted)
         return false;
-    d->flushes = d->waiting = 0;
+    d->flushes = 0;
     return true;
 }

@@ -59,9 +59,7 @@ bool ring_holds(bool held, int64_t entries_a_second, int64_t wanted, int64_t fre
 struct ring_demand {
     int64_t since_ms;
     int64_t flushes;
-    int64_t waiting; /* the syncs that were asked for since one has ended; the caller keeps it */
 };
 
-/* Notes flushes that would pay. Returns true if `wanted` of them came within a few seconds, or if
- * so many syncs wait. */
+/* Notes flushes that would pay. Returns true if `wanted` of them came within a few seconds. */
 bool ring_is_demanded(struct ring_demand *d, int64_t flushes, int32_t wanted, int64_t now_ms);

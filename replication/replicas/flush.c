@@ -43,8 +43,25 @@
 
 static void flush_run(void *entry);
 
+static void flush_turn(void *entry)
+{
+    struct replica_entry *e = entry;
+    thread_set_role(&FLUSH);
+    mutex_lock(&e->base.lock);
+    bool taken = writer_take(replica_log_dir(e)->writer, e, WRITER_TURN);
+    mutex_unlock(&e->base.lock); /* the writer needs this lock before it drops the reference */
+    if (!taken)
+        flush_run(e);
+}
+
 /* Takes over a reference. The replica stays in its log folder until the flush has ended. */
 static void give_to_threads(void *entry)
+{
+    work_queue_add(replica_log_dir(entry)->flushers, flush_turn, entry);
+}
+
+/* The same for a flush that the journal has refused. */
+static void give_back(void *entry)
 {
     work_queue_add(replica_log_dir(entry)->flushers, flush_run, entry);
 }
@@ -70,7 +87,7 @@ void flush_queue(struct replica_entry *e)
         return;
     e->flush = FLUSH_RUNNING;
     atomic_fetch_add(&e->refs, 1); /* the queue's reference */
-    if (e->base.partition == NULL || !writer_take(replica_log_dir(e)->writer, e))
+    if (!writer_take(replica_log_dir(e)->writer, e, WRITER_QUEUED))
         wakeup(give_to_threads, e);
 }
 
@@ -199,7 +216,7 @@ void flush_pass_on(struct replica_entry *e, struct log_flush *flush)
 {
     log_flush_drop(flush);
     atomic_fetch_add(&e->refs, 1); /* the queue's reference */
-    wakeup(give_to_threads, e);
+    wakeup(give_back, e);
 }
 
 static void flush_run(void *entry)

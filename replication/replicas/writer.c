@@ -36,10 +36,10 @@ struct writer {
     struct list queue;
     struct ring_demand demand;
     struct costs costs;
-    int64_t quickest_us; /* of the disk's recent syncs, when the last flush of segments ended */
     bool started, stopping;
-    bool demanded; /* the journal is being opened */
-    bool awaited;  /* and flushes wait for that */
+    bool demanded;          /* the journal is being opened */
+    bool awaited;           /* and flushes wait for that */
+    int64_t costly_flushes; /* those with new files that have met an opening */
     pthread_t thread;
 
     /* Only for the thread. */
@@ -319,31 +319,42 @@ static void resume(struct writer *w) HOLDS(w->lock)
     w->awaited = w->demanded;
 }
 
-/* Opening takes as long as seven syncs. So flushes go on beside it, unless a crowd of them would
- * need many more. */
-static bool takes_flush(struct writer *w, const struct log *log) HOLDS(w->lock)
+/* An overloaded disk ends few flushes, so each counts with all its syncs, and by how slow they are
+ * right now. With a limit that one flush reaches, none goes without the journal. */
+static void demand_note(struct writer *w, const struct log *log) HOLDS(w->lock)
+{
+    if (!w->started) /* after a crash, the logs are flushed before the node has joined */
+        resume(w);
+    int32_t wanted = w->dir->owner->options.journal.after_flushes;
+    int64_t syncs = log_has_new_files(log) ? FILE_SYNCS : 1;
+    int64_t weight = costs_weight(meter_last_us(&w->dir->disk.meter));
+    if (!w->demanded && ring_is_demanded(&w->demand, syncs * weight, wanted, clock_monotonic_ms()))
+        demand(w);
+    w->awaited |= w->demanded && syncs >= wanted;
+}
+
+/* Opening takes as long as seven syncs, so flushes go on beside it. But two with new files need
+ * more than that, and would take the disk from it. */
+static bool takes_flush(struct writer *w, const struct log *log, enum writer_moment moment)
+    HOLDS(w->lock)
 {
     if (w->stopping || w->journal != NULL)
         return !w->stopping && !journal_is_broken(w->journal);
-    if (!w->started) /* after a crash, the logs are flushed before the node has joined */
-        resume(w);
-    w->demand.waiting += log_has_new_files(log) ? FILE_SYNCS : 1;
-    int32_t wanted = w->dir->owner->options.journal.after_flushes;
-    bool crowded = w->demand.waiting >= wanted;
-    if (!w->demanded &&
-        ring_is_demanded(&w->demand, costs_weight(w->quickest_us), wanted, clock_monotonic_ms()))
-        demand(w);
-    w->awaited |= w->demanded && crowded;
-    return w->awaited;
+    if (moment == WRITER_QUEUED)
+        return w->awaited;
+    demand_note(w, log);
+    return w->awaited || (w->demanded && log_has_new_files(log) && ++w->costly_flushes > 1);
 }
 
-bool writer_take(struct writer *w, struct replica_entry *e)
+bool writer_take(struct writer *w, struct replica_entry *e, enum writer_moment moment)
 {
+    if (e->base.partition == NULL)
+        return false;
     const struct log *log = partition_log(e->base.partition);
     if (!pays(w, log))
         return false;
     mutex_lock(&w->lock);
-    bool taken = takes_flush(w, log), first = list_is_empty(&w->queue);
+    bool taken = takes_flush(w, log, moment), first = list_is_empty(&w->queue);
     if (taken)
         list_push_back(&w->queue, &e->flush_link);
     mutex_unlock(&w->lock);
@@ -381,8 +392,6 @@ int writer_sync_segments(struct writer *w, struct log *log, struct log_flush *fl
     mutex_lock(&w->lock);
     costs_sync_ended(&w->costs, now_us, plain ? flush->end_position - flush->position : 0,
                      quickest_us);
-    w->quickest_us = quickest_us;
-    w->demand.waiting = 0;
     mutex_unlock(&w->lock);
     return err;
 }

@@ -30,9 +30,14 @@ void writer_resume(struct writer *w);
 /* Whether the folder has or had one. */
 bool writer_had_journal(struct writer *w);
 
-/* Takes a flush with the caller's reference to the replica, if the journal pays for it. This may
- * begin the journal. The replica's lock is held. */
-bool writer_take(struct writer *w, struct replica_entry *e) MUST_CHECK;
+enum writer_moment {
+    WRITER_QUEUED,
+    WRITER_TURN, /* a flush thread is about to run it; the journal may have begun since */
+};
+
+/* Takes a flush with the caller's reference to the replica, if the journal pays for it. At its turn,
+ * it may begin the journal. The replica's lock is held. */
+bool writer_take(struct writer *w, struct replica_entry *e, enum writer_moment moment) MUST_CHECK;
 /* Prepares such a flush for the journal when it has begun, on the writer's thread. The replica's
  * lock is held. */
 void writer_offer(struct writer *w, struct log *log, struct log_flush *flush);

@@ -9,6 +9,7 @@ import time
 import pytest
 
 from clients import ClientPlan
+from hardware import HARDWARE
 from judge import ONE_HARM_S
 from nodes import Programs
 from plan import Act, draw
@@ -24,9 +25,10 @@ PLAN = dataclasses.replace(
 
 
 class OneHarm(Play):
-    kind, is_controller = "", False
+    kind, is_controller, after_s = "", False, 0
 
     def _play(self, act):
+        time.sleep(self.after_s)
         controller = self.watch.latest.controller
         first, second = (node for node in self.cluster.members if node != controller)
         victim = self.cluster.nodes[controller if self.is_controller else first]
@@ -60,3 +62,24 @@ def test_harm_costs_at_most_five_seconds(request, kind, victim):
     assert max(costs) <= ONE_HARM_S
     logs = "".join(node.log.read_text() for node in play.cluster.nodes.values())
     assert re.search("(demoting|fencing) a broker", logs), "the harm had no effect"
+
+
+@pytest.mark.parametrize("after_s", [0.5, 1.5])
+@pytest.mark.parametrize("threads", [2, 32])
+def test_slow_disk_that_must_stay_in_sync_and_has_no_journal_yet(request, monkeypatch, threads,
+                                                                 after_s):
+    """It does one sync at a time, and all logs roll. Only a journal can keep up with that."""
+    monkeypatch.setitem(HARDWARE, "spinning", HARDWARE["spinning"]._replace(sync_ms=1))
+    plan = dataclasses.replace(
+        PLAN, hardware="spinning", settings={"num.flush.threads": threads, "log.roll.ms": 3000},
+        clients=ClientPlan(replicas=2, min_isr=1, partitions=3,
+                           kinds=("idempotent", "acks1", "compacted", "transactions")))
+    binary = request.config.option.binary
+    play = OneHarm(plan, Programs(binary, binary, {}, lambda node, pid: None))
+    play.kind, play.after_s = "slow", after_s
+    play.run()
+    assert not play.story.findings
+    harm, = play.story.harms
+    begun, = re.findall(r"T00:(\S+)Z .* journal begun",
+                        play.cluster.nodes[harm.node].log.read_text())
+    assert begun > play.story.clock(harm.began_at)

@@ -110,7 +110,7 @@ JOURNAL_TEST(a_quiet_folder_has_no_journal)
 {
     disk.options.journal.after_flushes = 100;
     struct replicas *rs = start();
-    for (int i = 0; i < 99; i++)
+    for (int i = 0; i < 95; i++) /* the first counts as five */
         acked(rs, leader(rs, 0));
     assert_int_equal(access(in_first(JOURNAL_FILE), F_OK), -1);
     replicas_close(rs);

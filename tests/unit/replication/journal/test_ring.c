@@ -82,8 +82,7 @@ TEST(only_flushes_in_a_short_time_demand_a_journal)
     assert_false(ring_is_demanded(&d, 1, 3, 1000000));
     assert_false(ring_is_demanded(&d, 1, 3, 1000001));
     assert_true(ring_is_demanded(&d, 1, 3, 1000002));
-    d.waiting = 3;
-    assert_true(ring_is_demanded(&d, 1, 3, 2000000));
+    assert_true(ring_is_demanded(&d, 3, 3, 2000000));
 }
 
 TEST(no_bit_of_a_block_changes_unnoticed)
