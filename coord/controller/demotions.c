@@ -10,6 +10,7 @@
 #include "proto/base/logging.h"
 
 #define SLOW_LASTS_MS 3000
+#define FINDING_MS    3000        /* for the reports, after the stall time */
 #define REPEAT_MS     1000        /* a command may get lost */
 #define MEASURED_MAX  (1LL << 40) /* bounds reported times, so that no product overflows */
 #define LONG_AGO_MS   (-MEASURED_MAX)
@@ -189,9 +190,11 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
 
 /* --- Commands --- */
 
-static int64_t wait_ms(int32_t count)
+/* No wait ends before a new controller can have found the cause again. */
+static int64_t wait_ms(const struct demotions *d, int32_t count)
 {
-    return backoff_ms(DEMOTION_WAIT_MS, DEMOTION_WAIT_MS_MAX, MAX(count, 1));
+    return MAX(backoff_ms(DEMOTION_WAIT_MS, DEMOTION_WAIT_MS_MAX, MAX(count, 1)),
+               health_stall_ms(d->session_timeout_ms) + FINDING_MS);
 }
 
 /* Slowness counts only if it is seen most of the time, since single measurements scatter. The same
@@ -221,18 +224,19 @@ static uint64_t folders_meant(struct watched *w, const struct health_verdict *v,
 }
 
 /* The demotion that the broker should have now. */
-static struct image_demotion demotion_due(struct watched *w, struct image_demotion has,
-                                          const struct health_verdict *v, int64_t now_ms)
+static struct image_demotion demotion_due(const struct demotions *d, struct watched *w,
+                                          struct image_demotion has, const struct health_verdict *v,
+                                          int64_t now_ms)
 {
     int64_t since_ms = now_ms - w->sick_ms;
     has.fails_over = v->fails_over; /* a leader that answers again shall hand over */
     if (v->kind != DEMOTION_NONE)
         has.partitions = w->folders == 0 ? SLICE_NULL : w->partitions;
-    if ((int8_t)v->kind < has.kind && since_ms < DEMOTION_WAIT_MS)
+    if ((int8_t)v->kind < has.kind && since_ms < wait_ms(d, 1))
         return has;
     w->seen.hung = v->hangs;
     if (v->kind == DEMOTION_NONE) {
-        if (has.kind == DEMOTION_NONE || since_ms >= wait_ms(has.count))
+        if (has.kind == DEMOTION_NONE || since_ms >= wait_ms(d, has.count))
             return (struct image_demotion){.count = has.count};
         return (struct image_demotion){DEMOTION_SLOW, has.count, RECOVERED, has.partitions, false};
     }
@@ -252,14 +256,14 @@ static bool is_same(const struct image_demotion *a, const struct image_demotion 
 }
 
 /* Returns whether the broker's demotion ends. */
-static bool verdict_follow(struct watched *w, const struct image_broker *b,
-                           const struct health_verdict *v, int64_t now_ms,
-                           struct controller_effects *fx)
+static bool verdict_follow(const struct demotions *d, struct watched *w,
+                           const struct image_broker *b, const struct health_verdict *v,
+                           int64_t now_ms, struct controller_effects *fx)
 {
     w->folders = folders_meant(w, v, now_ms);
     if (w->folders != 0 && w->folders != w->listed)
         return false; /* its next report lists the partitions in these folders */
-    struct demote_broker c = {{b->node_id, b->epoch}, demotion_due(w, b->demotion, v, now_ms)};
+    struct demote_broker c = {{b->node_id, b->epoch}, demotion_due(d, w, b->demotion, v, now_ms)};
     if (is_same(&c.demotion, &b->demotion) || now_ms < w->demote_ms)
         return false;
     w->demote_ms = now_ms + REPEAT_MS;
@@ -271,7 +275,7 @@ static bool verdict_follow(struct watched *w, const struct image_broker *b,
     if (c.demotion.kind == (int8_t)v->kind)
         LOG_WARN("demoting a broker", "node_id=%d kind=%s cause=\"%s\" returns_after_ms=%lld",
                  b->node_id, demotion_name(v->kind), v->cause,
-                 (long long)wait_ms(c.demotion.count));
+                 (long long)wait_ms(d, c.demotion.count));
     return false;
 }
 
@@ -321,7 +325,7 @@ bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms
         struct health_verdict verdict = judge(w, &view, seen, now_ms);
         verdict.fails_over &= level_of(img) >= LEVEL_MILD_DEMOTIONS;
         d->suspect |= verdict.suspect;
-        ends |= verdict_follow(w, b, &verdict, now_ms, fx);
+        ends |= verdict_follow(d, w, b, &verdict, now_ms, fx);
         stale_fence(w, b, &verdict, now_ms, fx);
     }
     vec_deinit(&heard);

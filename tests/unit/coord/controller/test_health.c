@@ -158,6 +158,19 @@ KIT_TEST(the_time_in_which_a_broker_looks_for_a_new_controller_counts)
     assert_string_equal(after(w, STEP_MS), ",unreached,");
 }
 
+KIT_TEST(a_demotion_lasts_until_a_new_controller_can_have_found_its_cause)
+{
+    struct world *w = *state;
+    w->d.session_timeout_ms = 9000;
+    w->of[1].cut_ms[2] = w->now_ms;
+    assert_string_equal(after(w, 13000), ",unreached,");
+    demotions_begin(&w->d, w->now_ms);
+    for (int i = 0; i < 30; i++)
+        assert_string_equal(after(w, 1000), ",unreached,");
+    w->of[1].cut_ms[2] = 0;
+    assert_string_equal(after(w, 15000), ",,");
+}
+
 KIT_TEST(a_recovered_broker_that_fails_again_is_demoted_as_before)
 {
     struct world *w = *state;
