@@ -28,6 +28,7 @@
 #define RETRY_LEAVING_MS    5 /* producers wait for what this node still leads */
 #define FORWARD_TIMEOUT_MS  2000
 #define GUESS_MS            400
+#define MEASURING_MS        250
 #define TELL_MS             1000
 #define SHUTDOWN_LOOK_MS    100
 #define SHUTDOWN_SILENCE_MS 2000 /* no controller answers, so there is nothing to hand over to */
@@ -185,6 +186,15 @@ static void outcome_note(struct link *l, int err, const struct broker_hello_resp
         trouble_reports_take(t, l->parts.config, r);
 }
 
+/* The lease must not run out. And each hello reports what was measured at the one before, which is
+ * soon too old to be compared. */
+static int64_t heartbeat_ms(const struct link *l, const struct broker_hello_response *r)
+{
+    int64_t ms = MIN(config_number(l->parts.config, CONFIG_HEARTBEAT_MS),
+                     MAX((int64_t)r->lease_ms / 2, (int64_t)RETRY_MS));
+    return r->measure ? MIN(ms, (int64_t)MEASURING_MS) : ms;
+}
+
 static void hello_answered(void *arg, int err, const void *response)
 {
     thread_assert(&NET);
@@ -212,11 +222,7 @@ static void hello_answered(void *arg, int err, const void *response)
         l->outside = false;
         hello_accepted(l, r);
         l->hello_again |= health_reports_take(l->health, r);
-        /* Ask again soon while this broker is fenced, or its lease is running out. */
-        next_ms = r->fenced || l->want_shutdown
-                      ? retry_ms
-                      : MIN(config_number(l->parts.config, CONFIG_HEARTBEAT_MS),
-                            MAX((int64_t)r->lease_ms / 2, retry_ms));
+        next_ms = r->fenced || l->want_shutdown ? retry_ms : heartbeat_ms(l, r);
     } else if (err == 0 && r->error_code == ERR_BROKER_ID_NOT_REGISTERED) {
         atomic_store(&l->parts.self->fenced, true);
         if (!drained_id_take(&l->parts) && !l->outside)

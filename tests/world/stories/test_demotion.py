@@ -91,6 +91,16 @@ def test_nobody_leaves_if_a_hang_of_all_disks_ends_one_by_one(make_cluster, hear
     assert not logged(cluster, DEMOTED)
 
 
+def test_rare_heartbeats_do_not_hide_a_hang_that_makes_the_peers_idle(make_cluster):
+    cluster = make_cluster(3, broker_heartbeat_interval_ms=2000, broker_session_timeout_ms=9000)
+    node, _ = plain_brokers(cluster)
+    with busy(cluster):
+        cluster.disk(node).hangs = HANGS_IN_SYNCS
+        until(lambda: has_left(cluster, node), ONE_HARM_S + 2 * 2, "ISRs without it")
+        cluster.disk(node).hangs = HANGS_NEVER
+        cluster.await_isr("busy", 3)
+
+
 def test_nobody_leaves_if_all_disks_hang_twice_and_one_goes_on_late(cluster):
     with busy(cluster):
         everybody = [cluster.controller(), *plain_brokers(cluster)]
