@@ -65,14 +65,22 @@ void demotions_begin(struct demotions *d, int64_t now_ms)
     d->began_ms = now_ms;
 }
 
+/* No wait ends before a new controller can have found the cause again. */
+static int64_t wait_ms(const struct demotions *d, int32_t count)
+{
+    return MAX(backoff_ms(DEMOTION_WAIT_MS, DEMOTION_WAIT_MS_MAX, MAX(count, 1)),
+               health_stall_ms(d->session_timeout_ms) + FINDING_MS);
+}
+
 /* --- Reports --- */
 
 /* Lets the wait of these folders begin anew. Returns all that wait. */
-static uint64_t folders_hold(struct watched *w, uint64_t folders, int64_t now_ms)
+static uint64_t folders_hold(const struct demotions *d, struct watched *w, uint64_t folders,
+                             int64_t now_ms)
 {
     for (int i = 0; i < HEALTH_FOLDER_BITS; i++) {
         if ((folders & health_folder_bit(i)) != 0)
-            w->returns_ms[i] = now_ms + DEMOTION_WAIT_MS;
+            w->returns_ms[i] = now_ms + wait_ms(d, 1);
         if (now_ms < w->returns_ms[i])
             folders |= health_folder_bit(i);
     }
@@ -80,12 +88,12 @@ static uint64_t folders_hold(struct watched *w, uint64_t folders, int64_t now_ms
 }
 
 /* A new controller knows of earlier verdicts only what the metadata has. */
-static void watched_inherit(struct watched *w, const struct image *img,
+static void watched_inherit(const struct demotions *d, struct watched *w, const struct image *img,
                             const struct image_demotion *has, int64_t now_ms)
 {
     w->seen.hung = has->kind == DEMOTION_STUCK && demotion_is_abrupt(img, has);
     if (has->kind != DEMOTION_NONE && slice_is_null(has->partitions))
-        (void)folders_hold(w, HEALTH_ALL_FOLDERS, now_ms);
+        (void)folders_hold(d, w, HEALTH_ALL_FOLDERS, now_ms);
 }
 
 static struct watched *watched_get(struct demotions *d, const struct image *img,
@@ -100,7 +108,7 @@ static struct watched *watched_get(struct demotions *d, const struct image *img,
     w->heard_ms = w->inactive_ms = d->began_ms;
     w->judged_ms = w->sick_ms = now_ms;
     w->leased_ms = LONG_AGO_MS;
-    watched_inherit(w, img, &b->demotion, now_ms);
+    watched_inherit(d, w, img, &b->demotion, now_ms);
     arena_init(&w->arena, 0);
     vec_push(&d->brokers, w);
     return w;
@@ -190,13 +198,6 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
 
 /* --- Commands --- */
 
-/* No wait ends before a new controller can have found the cause again. */
-static int64_t wait_ms(const struct demotions *d, int32_t count)
-{
-    return MAX(backoff_ms(DEMOTION_WAIT_MS, DEMOTION_WAIT_MS_MAX, MAX(count, 1)),
-               health_stall_ms(d->session_timeout_ms) + FINDING_MS);
-}
-
 /* Slowness counts only if it is seen most of the time, since single measurements scatter. The same
  * measure holds for a demoted broker, or one that was good enough before might never return. The
  * growing wait keeps one at the limit from coming and going. */
@@ -217,9 +218,10 @@ static struct health_verdict judge(struct watched *w, const struct health_view *
     return v;
 }
 
-static uint64_t folders_meant(struct watched *w, const struct health_verdict *v, int64_t now_ms)
+static uint64_t folders_meant(const struct demotions *d, struct watched *w,
+                              const struct health_verdict *v, int64_t now_ms)
 {
-    uint64_t meant = folders_hold(w, v->folders, now_ms);
+    uint64_t meant = folders_hold(d, w, v->folders, now_ms);
     return (v->in_use & ~meant) != 0 ? meant : 0;
 }
 
@@ -260,7 +262,7 @@ static bool verdict_follow(const struct demotions *d, struct watched *w,
                            const struct image_broker *b, const struct health_verdict *v,
                            int64_t now_ms, struct controller_effects *fx)
 {
-    w->folders = folders_meant(w, v, now_ms);
+    w->folders = folders_meant(d, w, v, now_ms);
     if (w->folders != 0 && w->folders != w->listed)
         return false; /* its next report lists the partitions in these folders */
     struct demote_broker c = {{b->node_id, b->epoch}, demotion_due(d, w, b->demotion, v, now_ms)};

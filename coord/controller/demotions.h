@@ -5,9 +5,9 @@
  * copying of replicas, which may be the cause.
  *
  * A demotion grows at once. It becomes milder, or spares a folder again, only after
- * DEMOTION_WAIT_MS. The broker's wait doubles with each demotion in a row, but for the rest of it a
- * broker that is well counts as slow: it gives way as a leader, and no partition has to do without
- * it. The metadata has the count, so a new controller waits as long.
+ * DEMOTION_WAIT_MS, or more with long sessions. The broker's wait doubles with each demotion in a
+ * row, but for the rest of it a broker that is well counts as slow: it gives way as a leader, and
+ * no partition has to do without it. The metadata has the count, so a new controller waits as long.
  */
 #pragma once
 

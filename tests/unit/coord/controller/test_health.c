@@ -162,13 +162,18 @@ KIT_TEST(a_demotion_lasts_until_a_new_controller_can_have_found_its_cause)
 {
     struct world *w = *state;
     w->d.session_timeout_ms = 9000;
-    w->of[1].cut_ms[2] = w->now_ms;
-    assert_string_equal(after(w, 13000), ",unreached,");
-    demotions_begin(&w->d, w->now_ms);
-    for (int i = 0; i < 30; i++)
-        assert_string_equal(after(w, 1000), ",unreached,");
-    w->of[1].cut_ms[2] = 0;
-    assert_string_equal(after(w, 15000), ",,");
+    for (int slow = 0; slow < 2; slow++) { /* a slow folder is found sooner */
+        w->of[1].cut_ms[2] = w->now_ms;
+        w->of[2] = (struct harm){.two_folders = true, .sync_us = slow * 500000};
+        assert_string_equal(after(w, 13000), ",unreached,");
+        demotions_begin(&w->d, w->now_ms);
+        for (int i = 0; i < 30; i++) {
+            assert_string_equal(after(w, 1000), ",unreached,");
+            assert_true(slice_is_null(broker(w, 2)->demotion.partitions));
+        }
+        w->of[1].cut_ms[2] = w->of[2].sync_us = 0;
+        assert_string_equal(after(w, 15000), ",,");
+    }
 }
 
 KIT_TEST(a_recovered_broker_that_fails_again_is_demoted_as_before)
