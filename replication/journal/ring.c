@@ -110,10 +110,9 @@ bool ring_holds(bool held, int64_t entries_a_second, int64_t wanted, int64_t fre
 
 bool ring_is_demanded(struct ring_demand *d, int64_t flushes, int32_t wanted, int64_t now_ms)
 {
-    if (now_ms - d->since_ms > DEMAND_MS)
-        *d = (struct ring_demand){.since_ms = now_ms};
-    d->flushes += flushes;
-    if (d->flushes < wanted)
+    double left = 1 - (double)MIN(now_ms - d->noted_ms, (int64_t)DEMAND_MS) / DEMAND_MS;
+    *d = (struct ring_demand){now_ms, d->flushes * left + (double)flushes};
+    if (d->flushes <= wanted - 1)
         return false;
     d->flushes = 0;
     return true;

@@ -57,8 +57,8 @@ bool ring_holds(bool held, int64_t entries_a_second, int64_t wanted, int64_t fre
 
 /* Counts the flushes of a folder that has no journal yet. */
 struct ring_demand {
-    int64_t since_ms;
-    int64_t flushes;
+    int64_t noted_ms;
+    double flushes; /* older ones count less and less */
 };
 
 /* Notes flushes that would pay. Returns true if `wanted` of them came within a few seconds. */

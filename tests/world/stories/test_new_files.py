@@ -28,3 +28,15 @@ def test_a_disk_that_ends_only_a_few_flushes_a_second_begins_its_journal(cluster
         time.sleep(0.2)
         took_s = new_files.one_round(cluster)
     assert took_s <= 0.5
+
+
+def test_the_first_records_of_a_few_partitions_begin_no_journal(cluster, monkeypatch):
+    """A disk that does many syncs at once serves a light load sooner without one."""
+    monkeypatch.setattr(new_files, "PARTITIONS", 30)
+    new_files.create(cluster)
+    simulated.apply(HARDWARE["cloud"]._replace(sync_ms=10))
+    for _ in range(3):
+        time.sleep(2)
+        took_s = new_files.one_round(cluster)
+    assert took_s < 0.02
+    assert not any("journal begun" in cluster.log(node) for node in cluster.ids())

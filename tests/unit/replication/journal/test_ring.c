@@ -85,6 +85,15 @@ TEST(only_flushes_in_a_short_time_demand_a_journal)
     assert_true(ring_is_demanded(&d, 3, 3, 2000000));
 }
 
+TEST(a_burst_demands_a_journal_whenever_it_comes)
+{
+    for (int64_t at_ms = 0; at_ms < 10000; at_ms += 50) {
+        struct ring_demand d = {0};
+        assert_false(ring_is_demanded(&d, 200, 256, at_ms));
+        assert_true(ring_is_demanded(&d, 200, 256, at_ms + 100));
+    }
+}
+
 TEST(no_bit_of_a_block_changes_unnoticed)
 {
     struct journal_header h = {.id = 77, .first_number = 5};
