@@ -319,8 +319,9 @@ static void resume(struct writer *w) HOLDS(w->lock)
     w->awaited = w->demanded;
 }
 
-/* An overloaded disk ends few flushes, so each counts by how slow syncs are right now, and at least
- * by their number. With a limit that one flush reaches, none goes without the journal. */
+/* An overloaded disk ends few flushes, so each counts by how slow syncs are right now. If it takes
+ * the last thread, others wait for each of its syncs. With a limit that one flush reaches, none
+ * goes without the journal. */
 static void demand_note(struct writer *w, const struct log *log) HOLDS(w->lock)
 {
     if (!w->started) /* after a crash, the logs are flushed before the node has joined */
@@ -328,8 +329,9 @@ static void demand_note(struct writer *w, const struct log *log) HOLDS(w->lock)
     int32_t wanted = w->dir->owner->options.journal.after_flushes;
     int64_t syncs = log_has_new_files(log) ? FILE_SYNCS : 1;
     int64_t weight = costs_weight(meter_last_us(&w->dir->disk.meter));
-    if (!w->demanded &&
-        ring_is_demanded(&w->demand, MAX(syncs, weight), wanted, clock_monotonic_ms()))
+    bool all_busy = w->dir->flushers_busy + 1 >= w->dir->owner->options.flush_threads;
+    int64_t count = all_busy ? syncs * weight : MAX(syncs, weight);
+    if (!w->demanded && ring_is_demanded(&w->demand, count, wanted, clock_monotonic_ms()))
         demand(w);
     w->awaited |= w->demanded && syncs >= wanted;
 }

@@ -35,8 +35,8 @@ enum writer_moment {
     WRITER_TURN, /* a flush thread is about to run it; the journal may have begun since */
 };
 
-/* Takes a flush with the caller's reference to the replica, if the journal pays for it. At its turn,
- * it may begin the journal. The replica's lock is held. */
+/* Takes a flush with the caller's reference to the replica, if the journal pays for it. At its
+ * turn, it may begin the journal. The replica's lock is held. */
 bool writer_take(struct writer *w, struct replica_entry *e, enum writer_moment moment) MUST_CHECK;
 /* Prepares such a flush for the journal when it has begun, on the writer's thread. The replica's
  * lock is held. */

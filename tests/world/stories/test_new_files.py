@@ -35,6 +35,7 @@ def test_the_first_records_of_a_few_partitions_begin_no_journal(cluster, monkeyp
     monkeypatch.setattr(new_files, "PARTITIONS", 30)
     new_files.create(cluster)
     simulated.apply(HARDWARE["cloud"]._replace(sync_ms=10))
+    cluster.write(cluster.create_topic("other", 1), [b"a record"])  # all nodes measure that
     for _ in range(3):
         time.sleep(2)
         took_s = new_files.one_round(cluster)
