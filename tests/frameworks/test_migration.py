@@ -157,6 +157,7 @@ def test_each_setting_that_a_topic_has_in_apache_kafka_is_taken(make_cluster, ka
     millrace.create_topic("settings", 1, 1)
     there, here = (AdminClient({"bootstrap.servers": c.bootstrap()}) for c in (kafka, millrace))
     there.create_topics([NewTopic("settings", 1, 1)])["settings"].result(30)
+    until(lambda: "settings" in there.list_topics(timeout=30).topics, 30, "the topic in Kafka")
 
     def described(admin):
         resource = ConfigResource(ResourceType.TOPIC, "settings")
