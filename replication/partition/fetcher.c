@@ -20,7 +20,7 @@ struct followed {
     /* It backs off because it had no position, maybe because of a flush that it does not know
      * of. */
     bool unready;
-    bool in_session; /* it is in the leader's session */
+    bool in_session; /* it is in the leader's session; without one, in the last request */
     bool streams;    /* as it asked last */
     bool ahead;      /* its stream has brought records */
     /* Number of the request with which it began; NOT_ASKED: it has to begin again. */
@@ -34,9 +34,9 @@ struct fetcher {
     int64_t backoff_ms;
     int32_t partition_max_bytes;
     struct map partitions; /* struct fetcher_key -> struct followed */
-    struct list changed;
-    struct map left;   /* the keys of partitions that have left, and are still in the session */
-    int64_t resume_ms; /* no request before this time, after one has failed */
+    struct list changed;   /* without a session it has all, in the order of their turns */
+    struct map left;       /* the keys of partitions that have left, and are still in the session */
+    int64_t resume_ms;     /* no request before this time, after one has failed */
     int64_t last_number;
     /* Answers to requests with smaller numbers belong to an earlier session. */
     int64_t session_since;
@@ -44,7 +44,7 @@ struct fetcher {
     int32_t session_id;    /* 0: none */
     int32_t session_epoch; /* of the next request */
     bool opening;          /* a request that opens a session has no answer yet */
-    bool refused;          /* the leader gave no session, so requests are sent without one */
+    bool refused;          /* the leader gave no session, so the next request asks for none */
     bool streams;
 };
 
@@ -143,6 +143,7 @@ struct building {
     fetcher_position_of *position_of;
     void *arg;
     struct fetch_partition *unused;
+    bool has_news;
 };
 
 /* The order decides which partition is served first, so only neighbours share a topic entry. */
@@ -157,6 +158,7 @@ static void ask(struct building *b, struct followed *p, const struct fetcher_pos
     r->topics[r->topics_count - 1].partitions_count++;
     struct fetch_partition *part = b->unused++;
     bool blind = MUTANT(MUTANT_STREAM_OF_ANY_LEADER) && b->f->streams && wish != STREAM_GOES_ON;
+    b->has_news |= p->asked_in == b->out->number || wish == STREAM_GOES_ON;
     p->at = *at;
     part->partition = p->key.index;
     part->current_leader_epoch = at->leader_epoch;
@@ -189,7 +191,7 @@ static bool goes_on(const struct followed *p, const struct fetcher_position *at)
            at->end_offset == p->next_offset && at->fetch_offset >= p->at.fetch_offset;
 }
 
-/* Tells the position of one partition if it is new. Returns false if the partition has to wait. */
+/* Tells a partition's position, unless the session has it. Returns false if it has to wait. */
 static bool look(struct building *b, struct followed *p)
 {
     struct fetcher_position at = {0};
@@ -204,6 +206,8 @@ static bool look(struct building *b, struct followed *p)
         ask(b, p, &at, STREAM_GOES_ON);
     else if (!continues && (!is_asked(p) || p->ahead || moved))
         begin(b, p, &at);
+    else if (b->f->session_id == 0)
+        ask(b, p, &at, STREAM_NONE);
     return !p->unready;
 }
 
@@ -225,17 +229,9 @@ static void forget(struct fetcher *f, struct arena *arena, struct fetch_request 
     }
 }
 
-/* Returns how many partitions the next request looks at. Without a session, it names all. */
-static int32_t candidates_gather(struct fetcher *f)
+static int32_t changed_count(const struct fetcher *f)
 {
     int32_t count = 0;
-    if (f->session_id == 0)
-        MAP_FOR_EACH (entry, &f->partitions) {
-            struct followed *p = entry->value;
-            p->in_session = false;
-            list_remove(&p->link);
-            changed(f, p);
-        }
     LIST_FOR_EACH (p, &f->changed, struct followed, link)
         count++;
     return count;
@@ -260,21 +256,24 @@ bool fetcher_next(struct fetcher *f, int64_t now_ms, fetcher_position_of *positi
         return false;
     if (f->out > 0 && list_is_empty(&f->changed))
         return false;
-    int32_t count = candidates_gather(f);
+    int32_t count = changed_count(f);
     bool session = f->session_id != 0;
     *out = (struct fetcher_request){.number = f->last_number + 1, .streams = session && f->streams};
     fetch_request_init(&out->fetch);
     out->fetch.topics = fetch_topic_array(arena, count);
-    struct building b = {f, out, now_ms, position_of, arg, fetch_partition_array(arena, count)};
+    struct building b = {f,           out, now_ms,
+                         position_of, arg, .unused = fetch_partition_array(arena, count)};
     bool stops = out->streams && f->left.count > 0; /* a stream, which would fill the window */
     LIST_FOR_EACH (p, &f->changed, struct followed, link) {
-        if (look(&b, p))
+        if (!session)
+            p->in_session = look(&b, p);
+        else if (look(&b, p))
             list_remove(&p->link);
         else
             stops = stops || (p->in_session && p->streams);
     }
     /* While one request waits at the leader, a second one is only sent if it has news. */
-    if (out->fetch.topics_count == 0 && !((f->out == 0 || stops) && any_fetchable(f, now_ms)))
+    if (!b.has_news && !((f->out == 0 || stops) && any_fetchable(f, now_ms)))
         return false;
     if (session)
         forget(f, arena, &out->fetch);
@@ -325,6 +324,8 @@ bool fetcher_answered(struct fetcher *f, int64_t number, enum error_code err, in
         f->refused = session_id == 0;
     } else if (f->session_id != 0 && session_id != f->session_id) {
         session_over(f);
+    } else if (f->out == 0) {
+        f->refused = false; /* the leader may have room by now */
     }
     return true;
 }
@@ -361,8 +362,10 @@ void fetcher_taken(struct fetcher *f, const struct fetcher_key *key, enum fetche
         p->flushing = true;
     if (outcome == FETCHED_FAILED)
         p->resume_ms = now_ms + f->backoff_ms;
-    if (outcome != FETCHED_NEWS)
+    if (outcome != FETCHED_NEWS) {
         p->asked_in = NOT_ASKED;
+        list_remove(&p->link); /* it has had its turn */
+    }
     changed(f, p);
 }
 

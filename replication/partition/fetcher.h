@@ -18,6 +18,9 @@
  * are then sent and not answered. The first waits at the leader. The second brings news, which ends
  * the first one's wait (broker/handlers/records/fetch.c).
  *
+ * If the leader has no room for a session, each request names all partitions, and those that got
+ * records go to the end. Requests that wait alternate with requests that ask for a session again.
+ *
  * There are no threads, clocks or sockets here. The broker (broker/core/cluster/fetchers.c) and
  * tests run this same code.
  */

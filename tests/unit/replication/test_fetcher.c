@@ -270,18 +270,56 @@ TEST(partition_that_leaves_is_forgotten_and_the_session_goes_on)
     bench_deinit(&b);
 }
 
+static void answer_without_session(struct bench *b, int64_t number)
+{
+    assert_true(fetcher_answered(b->f, number, ERR_NONE, 0, b->now_ms));
+}
+
 TEST(leader_that_gives_no_session_is_asked_for_everything)
 {
     struct bench b;
     bench_init(&b, 2);
     assert_string_equal(next(&b), "0/0!: 0@0 1@0");
-    assert_true(fetcher_answered(b.f, 1, ERR_NONE, 0, b.now_ms));
-    assert_string_equal(next(&b), "0/-1: 0@0 1@0");
-    assert_true(fetcher_answered(b.f, 2, ERR_NONE, 0, b.now_ms));
+    answer_without_session(&b, 1);
     records(&b, 0, true);
     assert_string_equal(next(&b), "0/-1: 1@0");
+    assert_string_equal(next(&b), "none");
     flushed(&b, 0);
-    assert_string_equal(next(&b), "0/-1: 0@5 1@0");
+    assert_string_equal(next(&b), "0/-1: 1@0 0@5");
+    answer_without_session(&b, 2);
+    assert_true(takes(&b, 2, 1)); /* the later request has only repeated its position */
+    assert_string_equal(next(&b), "none");
+    bench_deinit(&b);
+}
+
+/* Only the first partition with records is sure to get some. */
+TEST(partitions_take_turns_without_a_session)
+{
+    struct bench b;
+    bench_init(&b, 3);
+    for (int32_t i = 0; i < 7; i++) {
+        assert_string_not_equal(next(&b), "none");
+        assert_int_equal(b.request.fetch.topics[0].partitions[0].partition, i % 3);
+        answer_without_session(&b, i + 1);
+        records(&b, i % 3, false);
+    }
+    bench_deinit(&b);
+}
+
+TEST(session_that_was_refused_is_asked_for_again)
+{
+    struct bench b;
+    bench_init(&b, 2);
+    assert_string_equal(next(&b), "0/0!: 0@0 1@0");
+    answer_without_session(&b, 1);
+    assert_string_equal(next(&b), "0/-1: 0@0 1@0");
+    answer_without_session(&b, 2);
+    b.offsets[0] = -1;
+    assert_string_equal(next(&b), "0/0!: 1@0");
+    assert_true(answer(&b, 3));
+    b.offsets[0] = 0;
+    b.now_ms += BACKOFF_MS;
+    assert_string_equal(next(&b), "9/1: 0@0");
     bench_deinit(&b);
 }
 
