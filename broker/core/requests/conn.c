@@ -34,6 +34,7 @@
 #define FRAME_FIRST_BYTES 65536u /* first allocation for a frame; it grows as bytes arrive */
 #define TURN_US           1000   /* a connection reads for this long, then others have their turn */
 #define TURN_BYTES        (256u << 10)
+#define BROKER_IN_FLIGHT  64         /* at least */
 #define OUTPUT_BYTES_MAX  (8u << 20) /* of answers that wait for a slow client */
 #define MEMORY_RETRY_MS   20
 #define MEMORY_LOOK_MS    1000 /* the interval while connections wait for request memory */
@@ -59,11 +60,17 @@ static void reading_set(struct conn *c, bool on)
         event_active(c->readable, EV_READ, 0);
 }
 
+/* A follower's next request ends the wait of its last one, so it must be read meanwhile. */
+static int64_t in_flight_max(const struct conn *c) ON(NET)
+{
+    int64_t most = config_number(c->all->parts.config, CONFIG_IN_FLIGHT_MAX);
+    return c->of_broker ? MAX(most, (int64_t)BROKER_IN_FLIGHT) : most;
+}
+
 static bool over_bounds(const struct conn *c)
 {
     thread_assert(&NET);
-    int64_t most =
-        login_is_over(c->login) ? config_number(c->all->parts.config, CONFIG_IN_FLIGHT_MAX) : 1;
+    int64_t most = login_is_over(c->login) ? in_flight_max(c) : 1;
     return c->muted || c->scanning || c->put_off != NULL || c->in_flight >= most ||
            output_size(&c->output) > OUTPUT_BYTES_MAX;
 }

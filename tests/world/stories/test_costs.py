@@ -83,3 +83,17 @@ def test_slow_disk_that_must_stay_in_sync_and_has_no_journal_yet(request, monkey
     begun, = re.findall(r"T00:(\S+)Z .* journal begun",
                         play.cluster.nodes[harm.node].log.read_text())
     assert begun > play.story.clock(harm.began_at)
+
+
+@pytest.mark.parametrize("name, value", [("connection.max.in.flight", 1),
+                                         ("max.incremental.fetch.session.cache.slots", 0)])
+def test_limit_for_clients_does_not_hold_up_followers(request, name, value):
+    binary = request.config.option.binary
+    play = OneHarm(dataclasses.replace(PLAN, settings={name: value}),
+                   Programs(binary, binary, {}, lambda node, pid: None))
+    play.kind = "clock"  # it costs nothing
+    play.run()
+    assert not play.story.findings
+    harm, = play.story.harms
+    assert cost_s([write for write in play.clients.writes if write.topic == "idempotent"],
+                  harm) == 0
