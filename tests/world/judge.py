@@ -14,7 +14,7 @@ RECOVERY_S = 10.0  # what anything else may cost, from the last begin or end of 
 CAUGHT_UP_S = 6.0  # a replica that has been well for so long has everything
 CRASHES = ("kill", "power", "eio")
 NOTICED_S = 2.0  # a record reaches the followers within this time
-LEASE_S = 0.75
+LEASE_S, KAFKAS_LEASE_S = 0.75, 6.0
 STILL_HEARD = (*DISKS, "slow", "closed", "unreached", "mute", "cut", "oneway", "lossy")
 
 
@@ -81,7 +81,7 @@ def stalls(plan: Plan, story: Story, writes: list[Write], until: float) -> Itera
                 continue
             inside = [moment for moment in changes if last < moment < following]
             for start, end in itertools.pairwise([last, *inside, following]):
-                limit_s = _limit_s(story, start, end)
+                limit_s = _limit_s(story, start, end) + plan.later_s
                 if end - start > limit_s and _is_owed(plan, story, partition, last, start, end):
                     yield Finding("stall", f"from {story.clock(start)}, {partition[0]}-"
                                   f"{partition[1]} took no write for {end - start:.1f} s, though "
@@ -124,10 +124,12 @@ def needless_losses(story: Story, lost: list[Write]) -> Iterator[Finding]:
                       f"did not fail. {len(needless)} such records are lost")
 
 
-def may_be_outdated(story: Story, broker: int, at: float, outdated_for_s: float) -> bool:
+def may_be_outdated(plan: Plan, story: Story, broker: int, at: float,
+                    outdated_for_s: float) -> bool:
     """A half-broken leader is replaced while its lease runs, as guarantees.md says."""
-    return outdated_for_s <= LEASE_S and any(
-        harm.kind in STILL_HEARD and broker in harm.nodes() and harm.overlaps(at - LEASE_S, at)
+    lease_s = KAFKAS_LEASE_S if plan.has_kafkas_times else LEASE_S
+    return outdated_for_s <= lease_s and any(
+        harm.kind in STILL_HEARD and broker in harm.nodes() and harm.overlaps(at - lease_s, at)
         for harm in story.harms)
 
 

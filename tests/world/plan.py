@@ -36,6 +36,36 @@ SETTINGS: dict[str, tuple[object, ...]] = {  # the first value is the usual one
     "controller.quorum.snapshot.entries": (4096, 64, 256),
     "leader.imbalance.check.interval.seconds": (300, 5),
 }
+RARE_SETTINGS: dict[str, tuple[object, ...]] = {  # these take paths that the defaults never do
+    "broker.heartbeat.interval.ms": (2000, 50),
+    "auto.leader.rebalance.enable": ("false",),
+    "compression.type": ("uncompressed",),
+    "connection.max.in.flight": (1, 2),
+    "connections.max.idle.ms": (5000,),
+    "fetch.max.bytes": (16 << 10,),
+    "log.flush.interval.messages": (1, 5),
+    "log.flush.interval.ms": (0, 500),
+    "log.index.size.max.bytes": (64,),
+    "log.journal.bytes": (0,),
+    "log.message.timestamp.type": ("LogAppendTime",),
+    "log.open.files.max": (8, 32),
+    "log.preallocate": ("true",),
+    "log.retention.check.interval.ms": (500,),
+    "log.scrub.interval.ms": (3000,),
+    "log.segment.delete.delay.ms": (0, 1000),
+    "max.incremental.fetch.session.cache.slots": (0, 1),
+    "num.recovery.threads.per.data.dir": (1, 8),
+    "queued.max.request.bytes": (1 << 20,),
+    "replica.fetch.max.bytes": (4096,),
+    "replica.fetch.response.max.bytes": (64 << 10,),
+    "replica.fetch.wait.max.ms": (50, 5000),
+    "replica.lag.time.max.ms": (10_000,),
+}
+RARE = 0.1  # the chance of each of those, and of Kafka's times
+KAFKAS_TIMES = {"broker.session.timeout.ms": 9000, "broker.heartbeat.interval.ms": 2000,
+                "controller.quorum.election.timeout.ms": 1000}
+KAFKAS_STRETCH = 4  # with those, the steps of an act take so many times as long
+KAFKAS_LATER_S = 10 + 1.75 + 2.25  # the stall time, a heartbeat, and three election timeouts
 
 
 class Step(NamedTuple):
@@ -77,6 +107,15 @@ class Plan:
     @property
     def has_write_caching(self) -> bool:
         return self.clients.topic_settings.get("write.caching") == "true"
+
+    @property
+    def has_kafkas_times(self) -> bool:
+        return KAFKAS_TIMES.items() <= self.settings.items()
+
+    @property
+    def later_s(self) -> float:
+        """How much later than by default a harm may be found."""
+        return KAFKAS_LATER_S * self.has_kafkas_times
 
     @property
     def nodes_max(self) -> int:
@@ -205,7 +244,29 @@ def _draw_acts(rng: random.Random, has_released: bool, min_isr: int,
                  for act in acts)
 
 
+def _stretched(act: Act) -> Act:
+    return act._replace(steps=tuple(
+        step._replace(at_s=step.at_s * KAFKAS_STRETCH, lasts_s=step.lasts_s * KAFKAS_STRETCH)
+        for step in act.steps))
+
+
+def draw_rare(rng: random.Random) -> dict[str, object]:
+    return {name: rng.choice(values) for name, values in RARE_SETTINGS.items()
+            if rng.random() < RARE}
+
+
 def draw(seed: int) -> Plan:
+    plan, rng = draw_usual(seed), random.Random(f"{seed} rare")
+    if plan.released:  # it cannot be mended
+        return plan
+    rare = draw_rare(rng)
+    if rng.random() < RARE:
+        return replace(plan, settings=plan.settings | rare | KAFKAS_TIMES,
+                       acts=tuple(map(_stretched, plan.acts)))
+    return replace(plan, settings=plan.settings | rare)
+
+
+def draw_usual(seed: int) -> Plan:
     rng = random.Random(seed)
     nodes = rng.choice([3, 3, 3, 4, 4, 5])
     replicas, min_isr = rng.choice([(3, 2), (3, 2), (3, 2), (3, 1), (2, 1), (2, 1), (2, 2)])

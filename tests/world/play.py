@@ -59,7 +59,8 @@ class Play:
                 is_whole = self._await_whole(WHOLE_S)
         self.story.tell("the clients end")
         findings = list(judge.stalls(self.plan, self.story, self.clients.writes, time.monotonic()))
-        findings += self.clients.finish(functools.partial(judge.may_be_outdated, self.story))
+        findings += self.clients.finish(
+            functools.partial(judge.may_be_outdated, self.plan, self.story))
         self.story.findings += [*findings,
                                 *judge.needless_losses(self.story, self.clients.lost_acks1)]
         if is_whole:

@@ -61,7 +61,7 @@ def check_reported(cluster: Cluster, watch: Watch, harm: Harm) -> None:
     began_at = time.monotonic()
     time.sleep(TOLD_S / 2)  # a disk fails only at its next sync, and the report needs time as well
     has_disk_error = harm.kind == "eio" and _has_lasting_error(cluster.nodes[harm.node], harm)
-    time.sleep(TOLD_S / 2)
+    time.sleep(TOLD_S / 2 + cluster.plan.later_s)
     while True:
         after_s = round(time.monotonic() - began_at, 1)
         known, said = _look(cluster, watch, harm, has_disk_error)

@@ -4,9 +4,9 @@ from dataclasses import replace
 import pytest
 
 from claims import DOCTOR, STATUS, Known, Said, contradictions, promise_of
-from plan import PASSING, draw
+from plan import PASSING, draw_usual
 
-PLAN = replace(draw(1), hardware="cloud", disks=1)
+PLAN = replace(draw_usual(1), hardware="cloud", disks=1)
 ALL_200 = {1: 200, 2: 200, 3: 200}
 CONTENT = (0, "ok    broker 3 answers\n     3  up    kafka3:9092")
 DEMOTED = "BAD   broker 3 is demoted: broker 1 cannot reach it"

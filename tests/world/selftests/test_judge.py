@@ -7,7 +7,7 @@ import pytest
 
 import judge
 from clients import ClientPlan, Write
-from plan import draw
+from plan import KAFKAS_TIMES, draw_usual
 from story import Harm, Placement, Story
 
 
@@ -34,9 +34,18 @@ def story_of(harms):
     ([("hang", 2, 5, 21), ("hang", 3, 5, 21), ("kill", 1, 20, 60)], 30, 1, False),  # 1 was alone
 ])
 def test_a_partition_must_take_writes_while_it_can(harms, pause_s, min_isr, is_finding):
-    plan = replace(draw(1), voters=3, clients=ClientPlan(3, min_isr, 1))
+    plan = replace(draw_usual(1), voters=3, clients=ClientPlan(3, min_isr, 1))
     writes = [Write("t", 0, -1, 1, at, at, 0) for at in (20, 20 + pause_s)]
     assert any(judge.stalls(plan, story_of(harms), writes, 21 + pause_s)) == is_finding
+
+
+@pytest.mark.parametrize("settings, limit_s", [({"broker.heartbeat.interval.ms": 2000}, 5),
+                                               (KAFKAS_TIMES, 19)])
+def test_only_a_long_session_raises_the_limit(settings, limit_s):
+    plan = replace(draw_usual(1), voters=3, clients=ClientPlan(3, 2, 1), settings=settings)
+    story, first = story_of([("hang", 1, 20, 60)]), Write("t", 0, -1, 1, 20, 20, 0)
+    assert [any(judge.stalls(plan, story, [first], 20 + limit_s + more_s))
+            for more_s in (-0.1, 0.1)] == [False, True]
 
 
 @pytest.mark.parametrize("caching, min_isr, is_finding",
@@ -45,7 +54,7 @@ def test_only_replicas_that_cache_wait_for_an_unreached_one(caching, min_isr, is
     clients = ClientPlan(3, min_isr, 1, topic_settings={"write.caching": caching})
     story = story_of([("unreached", 1, 10, 60), ("kill", 2, 20, 21), ("kill", 3, 20, 21)])
     writes = [Write("t", 0, -1, 1, at, at, 0) for at in (20, 50)]
-    assert any(judge.stalls(replace(draw(1), voters=3, clients=clients), story, writes,
+    assert any(judge.stalls(replace(draw_usual(1), voters=3, clients=clients), story, writes,
                             51)) == is_finding
 
 
@@ -77,7 +86,8 @@ def test_a_record_with_acks_1_is_lost_only_with_its_leader(harms, is_finding):
     (("isolate", 1, 17, 30), 0.1, True),  # its lease has ended before it is replaced
 ])
 def test_only_a_half_broken_leader_may_tell_an_old_end(harm, outdated_for_s, is_finding):
-    assert judge.may_be_outdated(story_of([harm]), 1, 20, outdated_for_s) != is_finding
+    assert judge.may_be_outdated(draw_usual(1), story_of([harm]), 1, 20,
+                                 outdated_for_s) != is_finding
 
 
 CHECK_FAILED = re.search(r'LOG_ERROR\("(.*?)"', (

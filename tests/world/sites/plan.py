@@ -113,8 +113,9 @@ class Drawing:
 
 def _draw_site(rng: random.Random, seed: int, nodes: int, common: cluster.Plan) -> cluster.Plan:
     """`common` has what a world has only once."""
-    drawn, min_isr = cluster.draw(rng.getrandbits(48)), min(nodes, 2)
+    drawn, min_isr = cluster.draw_usual(rng.getrandbits(48)), min(nodes, 2)
     settings = {name: value for name, value in drawn.settings.items() if name in cluster.SETTINGS}
+    settings |= cluster.draw_rare(random.Random(f"{drawn.seed} rare"))
     return replace(
         drawn, seed=seed, nodes=nodes, voters=nodes, disks=min(drawn.disks, 2), released=(),
         acts=(), hardware=rng.choice(["nvme", "nvme", "cloud"]), window_bytes=common.window_bytes,
@@ -126,7 +127,7 @@ def _draw_site(rng: random.Random, seed: int, nodes: int, common: cluster.Plan) 
 def draw(seed: int) -> Plan:
     rng = random.Random(f"{seed} sites")
     sizes = rng.choices([(1, 1), (1, 3), (3, 1), (3, 3)], [14, 3, 3, 1])[0]
-    east, west = (_draw_site(rng, seed, nodes, cluster.draw(seed)) for nodes in sizes)
+    east, west = (_draw_site(rng, seed, nodes, cluster.draw_usual(seed)) for nodes in sizes)
     has_store = rng.choices([(True, True), (True, False), (False, False)], [6, 1, 3])[0]
     numbers = iter(range(1, 1000))
     acts = [Drawing(rng).act()
