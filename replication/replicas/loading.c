@@ -6,9 +6,9 @@
  * find them.
  *
  * A partition can be in two log folders, because it was being moved or because one of the folders
- * was missing for a while. The log that goes further, by leader epoch and then by offset, has
- * everything that ever counted. It is used. The other one is deleted if the first one has all of
- * its records, and is set aside otherwise. An unfinished copy is continued (disk_moves.h).
+ * was missing for a while. The log that goes further, by the leader epoch of its last record and
+ * then by offset, is used. The other one is deleted if the first one has all of its records, and is
+ * set aside otherwise. An unfinished copy is continued (disk_moves.h).
  *
  * A partition whose log is damaged below its recovery point is in the table without a log. Its data
  * is kept and never served. When another replica leads, it is fetched anew (recovering.h).
@@ -225,6 +225,15 @@ static const char *folder_dash(const char *name, int32_t *index)
     return dash;
 }
 
+/* The latest epoch may have no record, and a later leader may have committed more of the epoch
+ * before it. But if all records were deleted, the log knows only its latest epoch. */
+static int32_t last_record_epoch(const struct log *log)
+{
+    int64_t end = log_end_offset(log);
+    bool all_deleted = end > 0 && log_start_offset(log) >= end;
+    return all_deleted ? log_latest_epoch(log, NULL) : log_epoch_at(log, end - 1);
+}
+
 /* Whether `a` has more of the partition than `b`. A log that cannot be opened counts as the one
  * with more. It may have more, so it must not be replaced by the other one. */
 static bool goes_further(const struct replica_entry *a, const struct replica_entry *b)
@@ -232,7 +241,7 @@ static bool goes_further(const struct replica_entry *a, const struct replica_ent
     if (a->base.partition == NULL || b->base.partition == NULL)
         return a->base.partition == NULL;
     const struct log *x = partition_log(a->base.partition), *y = partition_log(b->base.partition);
-    int32_t x_epoch = log_latest_epoch(x, NULL), y_epoch = log_latest_epoch(y, NULL);
+    int32_t x_epoch = last_record_epoch(x), y_epoch = last_record_epoch(y);
     return x_epoch != y_epoch ? x_epoch > y_epoch : log_end_offset(x) > log_end_offset(y);
 }
 

@@ -433,6 +433,64 @@ REPLICAS_TEST(of_two_logs_the_one_that_goes_further_is_used)
     }
 }
 
+/* As if a power cut had taken the records of epoch 3, but not the file that lists the epoch. */
+static void write_log_with_empty_epoch(int dir, int records)
+{
+    char path[200], epochs[40];
+    write_log(dir, records, 0);
+    snprintf(path, sizeof(path), "%s/t-0/leader-epoch-checkpoint", folders[dir]);
+    snprintf(epochs, sizeof(epochs), "0\n2\n1 0\n3 %d\n", records);
+    assert_int_equal(fs_put_text(&fs_real, path, epochs), 0);
+}
+
+static void assert_start_uses(int dir, int64_t end_offset)
+{
+    struct replicas *rs = start_on_two();
+    struct replica *r = replicas_find(rs, topic_t, 0);
+    int64_t found_dir = replica_dir(r), found_end = end_of(r);
+    replica_unref(r);
+    replicas_close(rs);
+    empty_folders();
+    assert_int_equal(found_end, end_offset);
+    assert_int_equal(found_dir, dir);
+}
+
+/* The leader of epoch 4 may have committed the other four records of epoch 1. */
+REPLICAS_TEST(an_epoch_without_records_does_not_make_a_log_go_further)
+{
+    for (int further = 0; further < 2; further++) {
+        replicas_close(start_on_two());
+        write_log(further, 9, 0);
+        write_log_with_empty_epoch(1 - further, 5);
+        assert_start_uses(further, 9);
+    }
+}
+
+/* The other log has 9 records, the last ones of epoch 3. One that ends at 0 never had a record. */
+REPLICAS_TEST(a_log_whose_records_were_all_deleted_goes_by_its_latest_epoch)
+{
+    static const struct {
+        int end, epoch;
+        bool wins;
+    } cases[] = {{20, 3, true}, {7, 4, true}, {20, 1, false}, {0, 4, false}};
+    FOR_EACH (c, cases, ARRAY_COUNT(cases)) {
+        struct log_config config = log_config_default();
+        struct log *log;
+        char path[200], epochs[40];
+        replicas_close(start_on_two());
+        write_log(0, 5, 4);
+        write_log(1, 5, 0);
+        snprintf(path, sizeof(path), "%s/t-0", folders[1]);
+        assert_int_equal(log_open(path, &fs_real, &config, topic_t, false, 0, 0, &log), ERR_NONE);
+        assert_int_equal(log_truncate_fully(log, c->end), ERR_NONE);
+        log_close(log);
+        snprintf(path, sizeof(path), "%s/t-0/leader-epoch-checkpoint", folders[1]);
+        snprintf(epochs, sizeof(epochs), "0\n1\n%d %d\n", c->epoch, c->end);
+        assert_int_equal(fs_put_text(&fs_real, path, epochs), 0);
+        assert_start_uses(c->wins, c->wins ? c->end : 9);
+    }
+}
+
 /* The copy's replica was on a disk that is no longer in log.dirs. */
 REPLICAS_TEST(a_copy_without_its_replica_is_set_aside)
 {
