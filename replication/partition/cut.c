@@ -86,6 +86,8 @@
  */
 #include "replication/partition/cut.h"
 
+#include <errno.h>
+
 #include "proto/base/logging.h"
 #include "replication/log/log_doubt.h"
 #include "replication/log/log_parts.h"
@@ -244,7 +246,7 @@ enum error_code partition_cut(struct partition *p, const struct cut *cut,
 {
     const struct cut_row *row = &ROWS[cut->reason];
     const char *refusal = cut_refusal(p, cut);
-    char kept[FS_PATH_MAX];
+    char folder[FS_PATH_MAX], *kept = cut->kept != NULL ? cut->kept : folder;
     if (refusal != NULL) {
         if (p->refused_cut != refusal) /* a follower asks again several times a second */
             LOG_WARN("refused to cut a log", "topic=%s partition=%d offset=%lld cut=%s why=\"%s\"",
@@ -257,10 +259,13 @@ enum error_code partition_cut(struct partition *p, const struct cut *cut,
         return log_truncate(p->log, log_end_offset(p->log), cut->wall_ms);
     if (row->word != NULL)
         log_intent(p, cut, row->word);
-    enum error_code err = set_aside(p, cut, cut->kept != NULL ? cut->kept : kept);
+    enum error_code err = set_aside(p, cut, kept);
     if (err != ERR_NONE)
         return err;
     err = remove_records(p, cut, fx);
+    /* Segments may have left the log's folder, so the log has to be opened again. */
+    if (err != ERR_NONE && kept[0] != '\0' && !log_is_failed(p->log))
+        err = log_half_done(p->log, "truncate", log_met_full_disk(p->log) ? -ENOSPC : -EAGAIN);
     int64_t end = log_end_offset(p->log);
     CHECK(err != ERR_NONE || (cut->empties ? end == cut->start_offset : end <= cut->offset));
     /* Only here does the high watermark fall. What is below the log start was committed. */

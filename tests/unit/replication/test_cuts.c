@@ -163,6 +163,26 @@ LOG_TEST(what_a_mirror_has_set_aside_as_the_only_copy_never_makes_room_for_more)
     }
 }
 
+/* Otherwise it would append to a segment that is no longer in its folder. */
+FAIL_ONCE_TEST(a_log_does_not_go_on_between_setting_aside_and_truncating)
+{
+    FOR_EACH (error, FAIL_ERRORS, ARRAY_COUNT(FAIL_ERRORS)) {
+        for (int at = 0, failed = true; failed; at++) {
+            char path[FS_PATH_MAX];
+            fail_once_begin();
+            struct scene s = scene_of(CUT_UNCOMPARED);
+            s.cut = (struct cut){CUT_UNCOMPARED, .empties = true};
+            log_path(s.p->log, "00000000000000000000.log", path);
+            fail_once_at(at, *error);
+            (void)!partition_cut(s.p, &s.cut, &(struct partition_effects){0});
+            failed = fail_once_end();
+            strays_of(true);
+            assert_true(log_is_failed(s.p->log) || access(path, F_OK) == 0);
+            partition_free(s.p);
+        }
+    }
+}
+
 /* What the head of cut.c argues has to hold for a new row, too. */
 LOG_TEST(no_row_lets_the_last_copy_go)
 {
