@@ -47,6 +47,9 @@
  *   is deleted or in the store.
  * - A mirror's folders all stay, except those of SOURCE_PURGED and COMPACTED. Of the others, a
  *   partition has two at most. A third replaces the smaller one.
+ * - Whatever the row, a log that is emptied is set aside as a whole if this replica has found that
+ *   the store lost some of its records. That folder stays. No cut waits for a look at the store,
+ *   because replication has to go on while the store is down.
  *
  * Each cut rests on evidence: an answer of the leader of the present epoch, or of the source; the
  * store's head; or the metadata. Suspicion is none, and time only for SOURCE_PURGED: no source
@@ -204,6 +207,16 @@ static bool empties_log(const struct partition *p, const struct cut *cut)
            (cut->offset == first && !partition_tier_has_records(p));
 }
 
+static enum error_code set_aside_for_store(struct partition *p, char *kept)
+{
+    struct log_aside how = {.empties = true, .lasts = true};
+    enum error_code err = log_set_aside(p->log, log_first_base_offset(p->log), how, kept);
+    if (err == ERR_NONE && kept[0] != '\0')
+        LOG_ERROR("a log with records that the store has lost is set aside",
+                  "topic=%s partition=%d kept=%s", p->topic, p->index, kept);
+    return err;
+}
+
 static enum error_code set_aside(struct partition *p, const struct cut *cut, char *kept)
 {
     const struct cut_row *row = &ROWS[cut->reason];
@@ -211,6 +224,8 @@ static enum error_code set_aside(struct partition *p, const struct cut *cut, cha
     bool keeps = row->records == ALL_ASIDE ||
                  (row->records == COMMITTED_ASIDE && committed && !p->config.unclean_elections);
     kept[0] = '\0';
+    if (p->proof.is_lost && empties_log(p, cut))
+        return set_aside_for_store(p, kept);
     if (!keeps || p->node_id < 0) /* the copy of a replica that moves to another log folder */
         return ERR_NONE;
     /* What a mirror gives up may be the only copy, unless the source has what has replaced it. */

@@ -183,6 +183,28 @@ FAIL_ONCE_TEST(a_log_does_not_go_on_between_setting_aside_and_truncating)
     }
 }
 
+LOG_TEST(no_cut_empties_a_log_without_keeping_what_the_store_has_lost)
+{
+    for (int reason = 0; reason < CUT_REASONS; reason++) {
+        for (int lost = 0; lost < 2 && !is(ROWS[reason].records, "NO_RECORDS"); lost++) {
+            struct scene s = scene_of(reason);
+            struct stat kept = {0};
+            char path[FS_PATH_MAX + 32];
+            int64_t bytes = log_size_bytes(s.p->log);
+            s.p->tier.end_offset = END + 2;
+            s.p->proof = (struct tier_proof){.seen_end = 4, .is_lost = lost};
+            s.cut = (struct cut){reason, END + 2, .empties = true, .start_offset = END + 2};
+            assert_int_equal(partition_cut(s.p, &s.cut, &(struct partition_effects){0}), ERR_NONE);
+            assert_int_equal(strays_of(false).count, lost);
+            snprintf(path, sizeof(path), "%s/00000000000000000000.log", strays_of(false).last);
+            assert_true(!lost || (stat(path, &kept) == 0 && kept.st_size == bytes));
+            assert_int_equal(log_delete(partition_take_log(s.p)), 0);
+            partition_free(s.p);
+            strays_of(true);
+        }
+    }
+}
+
 /* What the head of cut.c argues has to hold for a new row, too. */
 LOG_TEST(no_row_lets_the_last_copy_go)
 {
