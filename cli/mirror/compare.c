@@ -52,13 +52,15 @@ static void differ(struct comparing *w, int64_t offset, const char *difference)
 
 /* Whether the source's records below `end` are rightly gone here: by retention, or because the
  * source has deleted them since they were read. */
-static bool is_deleted_here(const struct comparing *w, struct cursor *source,
-                            const struct cursor *here, int64_t end)
+static bool is_deleted_here(struct comparing *w, struct cursor *source, const struct cursor *here,
+                            int64_t end)
 {
     if (end > here->start)
         return false;
-    if (MAX(source->h.max_timestamp, 0) - MAX(clock_wall_ms() - w->read_ms, 0) < w->expired_ms)
+    if (MAX(source->h.max_timestamp, 0) - MAX(clock_wall_ms() - w->read_ms, 0) < w->expired_ms) {
+        w->expired_to = end;
         return true;
+    }
     if (end > source->start)
         cursor_read_start(source);
     return end <= source->start;

@@ -14,6 +14,7 @@ struct comparing {
     /* results */
     int16_t error_code; /* why a side could not be read */
     int64_t bytes;
+    int64_t expired_to;     /* records below it are missing here, which retention may explain */
     int64_t offset;         /* of the first difference */
     const char *difference; /* NULL: there is none */
 };

@@ -56,10 +56,16 @@ static void report(struct verifying *v, const struct comparing *w)
         json_key_number(&b, "partition", w->here.partition);
         json_key_number(&b, "equal_to", w->difference != NULL ? w->offset : equal_to);
         json_key_text(&b, "difference", slice_from_text(w->difference));
+        if (w->expired_to > 0)
+            json_key_number(&b, "expired_to", w->expired_to);
         json_end(&b);
     } else if (w->difference != NULL) {
         printf("! Topic " SLICE_FMT ", partition %d, offset %lld: %s.\n", SLICE_ARG(w->here.topic),
                w->here.partition, (long long)w->offset, w->difference);
+    } else if (w->expired_to > 0) {
+        printf("- Topic " SLICE_FMT ", partition %d: only the source has records below offset "
+               "%lld. Retention may have deleted them here.\n",
+               SLICE_ARG(w->here.topic), w->here.partition, (long long)w->expired_to);
     }
 }
 

@@ -103,3 +103,17 @@ def test_verify_goes_on_where_retention_has_moved_the_start(sides, relay):
     here.run("mirror", "pause", "old")
     relay.before_fetch = lambda: delete_below(6)
     assert " 0 B were" not in here.run("mirror", "verify", "old")
+
+
+def test_verify_names_old_records_that_it_puts_down_to_retention(sides):
+    source, here, address = sides
+    source.cluster.create_topic("sized", replicas=1, retention_bytes=str(1 << 40))
+    source.send("sized", range(9), **{"batch.num.messages": 1})
+    here.run("mirror", "create", "old", "--source", address)
+    here.await_no_lag("old")
+    assert "only the source" not in here.run("mirror", "verify", "old")
+    here.run("mirror", "promote", "old", "--yes")
+    here.run("topic", "empty", "sized", "--before", "3", "--yes")
+    assert "sized, partition 0: only the source has records below offset 3." in here.run(
+        "mirror", "verify", "old")
+    assert '"expired_to":3' in here.run("mirror", "verify", "old", "--json")
