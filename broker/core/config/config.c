@@ -119,6 +119,13 @@ struct slice config_set_text(const struct config *c, const char *name)
     return g != NULL && unit <= 1 ? slice_from_text(g->value) : SLICE_NULL;
 }
 
+int64_t config_bounded(enum config_key key, int64_t number)
+{
+    if (number <= CONFIG_MS_MAX)
+        return number;
+    return strcmp(strrchr(config_name(key), '.'), ".ms") == 0 ? CONFIG_MS_MAX : number;
+}
+
 int config_parse_number(enum config_key key, const char *text, int64_t *number)
 {
     char *usual = config_value_usual(&ENTRIES[key].rule, text);
@@ -162,7 +169,7 @@ int64_t config_mechanism_number(const struct config *c, const char *listener, co
                                 enum config_key key)
 {
     const char *own = config_mechanism_text(c, listener, mechanism, key);
-    return own != NULL ? strtoll(own, NULL, 10) : c->numbers[key];
+    return config_bounded(key, own != NULL ? strtoll(own, NULL, 10) : c->numbers[key]);
 }
 
 /* Finds the first of these folders that has the metadata. Returns `dirs` if none has. */

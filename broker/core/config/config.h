@@ -95,7 +95,18 @@ int config_check(struct config *c) MUST_CHECK;
  * -EINVAL. */
 int config_refuse(const struct config *c, enum config_key key, const char *right) MUST_CHECK;
 
+/* People say "never" with the largest number, which cannot be added to a clock. So a time counts as
+ * a hundred years at most. */
+#define CONFIG_MS_MAX (INT64_C(36525) * 24 * 3600 * 1000)
+int64_t config_bounded(enum config_key key, int64_t number);
+
 static inline int64_t config_number(const struct config *c, enum config_key key)
+{
+    return config_bounded(key, c->numbers[key]);
+}
+
+/* For times that clients can give as well. Their users cope with any number. */
+static inline int64_t config_unbounded(const struct config *c, enum config_key key)
 {
     return c->numbers[key];
 }

@@ -85,7 +85,7 @@ static int64_t number_of(const struct config *c, struct layers l, enum config_ke
 {
     int64_t number;
     if (parse(key, l.own, &number) == 0 || parse(key, l.everywhere, &number) == 0)
-        return number;
+        return config_bounded(key, number);
     return config_number(c, key);
 }
 

@@ -95,7 +95,8 @@ static int8_t codec_of(struct slice name)
     return CODEC_PRODUCER;
 }
 
-#define NUMBER(name, key) topic_setting_number(c, img, topic, name, config_number(c, CONFIG_##key))
+#define NUMBER(name, key)                                                                          \
+    topic_setting_number(c, img, topic, name, config_unbounded(c, CONFIG_##key))
 
 static void log_settings(const struct config *c, const struct image *img,
                          const struct image_topic *topic, struct log_config *out)

@@ -9,7 +9,7 @@
 
 int64_t expiry_limit_ms(const struct point_log *log, const struct config *c)
 {
-    int64_t ms = log->has_retention ? log->retention_ms : config_number(c, CONFIG_RETENTION_MS);
+    int64_t ms = log->has_retention ? log->retention_ms : config_unbounded(c, CONFIG_RETENTION_MS);
     return ms < 0 || slice_equal(slice_from_text(log->topic), QUEUES_TOPIC) ? INT64_MIN
                                                                             : clock_wall_ms() - ms;
 }

@@ -249,7 +249,7 @@ static int patrol_start(const struct services *parts, void **state)
         return 0;
     struct patrol *p = *state = mem_zalloc(sizeof(*p));
     p->parts = *parts;
-    p->interval_ms = MIN(config_number(parts->config, CONFIG_SCRUB_INTERVAL_MS), INT64_MAX / 2);
+    p->interval_ms = config_number(parts->config, CONFIG_SCRUB_INTERVAL_MS);
     net_call(p->parts.thread, begin, p);
     return 0;
 }

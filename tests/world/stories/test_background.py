@@ -319,3 +319,13 @@ def test_a_follower_catches_up_with_a_leader_that_takes_most_of_what_its_disk_ca
     cluster.start(NODE)
     cluster.await_isr("bulk", 2, timeout_s=8)
     assert writer.is_alive()
+
+
+def test_the_largest_intervals_leave_a_node_at_rest(make_cluster):
+    never = 2**63 - 1
+    cluster = make_cluster(1, log_cleaner_backoff_ms=never, log_retention_check_interval_ms=never,
+                           offsets_retention_check_interval_ms=never)
+    cluster.write(cluster.create_topic("rests", replicas=1), [b"a record"])
+    turns = MODEL.turns
+    time.sleep(2)
+    assert MODEL.turns - turns < 1000

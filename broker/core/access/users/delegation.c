@@ -9,8 +9,8 @@ struct delegation_rules delegation_rules_of(const struct config *c)
 {
     return (struct delegation_rules){.secret =
                                          slice_from_text(config_text(c, CONFIG_DELEGATION_SECRET)),
-                                     .expiry_ms = config_number(c, CONFIG_DELEGATION_EXPIRY_MS),
-                                     .life_ms = config_number(c, CONFIG_DELEGATION_LIFE_MS)};
+                                     .expiry_ms = config_unbounded(c, CONFIG_DELEGATION_EXPIRY_MS),
+                                     .life_ms = config_unbounded(c, CONFIG_DELEGATION_LIFE_MS)};
 }
 
 /* --- Passwords --- */

@@ -44,6 +44,27 @@ static void assert_all_refused(struct config *c, const char *const *settings, si
 
 #define CONFIG_TEST(name) TEST_WITH(name, config_new, config_end)
 
+CONFIG_TEST(the_largest_time_can_be_added_to_a_clock_and_is_shown_as_given)
+{
+    struct config *c = *state;
+    int times = 0;
+    for (enum config_key key = 0; key < CONFIG_COUNT; key++) {
+        if (config_type(key) != CONFIG_LONG ||
+            config_parse_number(key, "9223372036854775807", &(int64_t){0}) != 0)
+            continue;
+        char text[200];
+        snprintf(text, sizeof(text), "%s=9223372036854775807", config_name(key));
+        bool is_time = strstr(text, ".ms=") != NULL;
+        times += is_time;
+        assert_int_equal(apply(c, text), 0);
+        assert_int_equal(config_number(c, key), is_time ? CONFIG_MS_MAX : INT64_MAX);
+        assert_int_equal(config_mechanism_number(c, "A", "PLAIN", key), config_number(c, key));
+        config_value_text(c, key, text, sizeof(text));
+        assert_string_equal(text, "9223372036854775807");
+    }
+    assert_true(times > 20);
+}
+
 CONFIG_TEST(a_number_is_checked_in_each_unit)
 {
     static const char *const WRONG[] = {
@@ -54,7 +75,7 @@ CONFIG_TEST(a_number_is_checked_in_each_unit)
     struct config *c = *state;
     assert_all_refused(c, WRONG, ARRAY_COUNT(WRONG));
     assert_int_equal(apply(c, "log.retention.hours=2147483647"), 0);
-    assert_int_equal(config_number(c, CONFIG_RETENTION_MS), 2147483647 * 3600000L);
+    assert_int_equal(config_unbounded(c, CONFIG_RETENTION_MS), 2147483647 * 3600000L);
     assert_int_equal(apply(c, "log.retention.minutes=-1|log.roll.hours=2"), 0);
     assert_int_equal(config_number(c, CONFIG_RETENTION_MS), -1);
     assert_int_equal(config_number(c, CONFIG_ROLL_MS), 7200000);
