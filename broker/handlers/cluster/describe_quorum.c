@@ -14,6 +14,7 @@
 #define WAIT_MS_MAX 1000
 
 struct member {
+    struct survey *survey;
     int32_t node_id;
     bool is_voter;
     int64_t end_offset; /* -1: it did not answer */
@@ -22,7 +23,10 @@ struct member {
 struct survey {
     struct request *req;
     int count;
-    struct member *members; /* one for each broker, by node id */
+    int open;               /* calls that have not ended; those to all brokers count as one */
+    struct member *members; /* the brokers, and then the other nodes of the quorum */
+    struct quorum_member nodes[QUORUM_MEMBERS_MAX];
+    int nodes_count;
 };
 
 static void node_fill(struct request *req, const struct quorum_member *m,
@@ -41,14 +45,12 @@ static void node_fill(struct request *req, const struct quorum_member *m,
     o->listeners[0].port = (uint16_t)strtol(colon + 1, NULL, 10);
 }
 
-static void nodes_fill(struct request *req, struct describe_quorum_response *out)
+static void nodes_fill(const struct survey *s, struct describe_quorum_response *out)
 {
-    struct quorum_member *members = arena_need(&req->arena, sizeof(*members) * QUORUM_MEMBERS_MAX);
-    int count = quorum_members(req->node->quorum, members, QUORUM_MEMBERS_MAX);
-    out->nodes = describe_quorum_node_array(&req->arena, count);
-    for (int i = 0; i < count; i++)
-        if (members[i].voter)
-            node_fill(req, &members[i], &out->nodes[out->nodes_count++]);
+    out->nodes = describe_quorum_node_array(&s->req->arena, s->nodes_count);
+    FOR_EACH (node, s->nodes, s->nodes_count)
+        if (node->voter)
+            node_fill(s->req, node, &out->nodes[out->nodes_count++]);
 }
 
 static int64_t end_of(const struct survey *s, int32_t node_id)
@@ -101,7 +103,7 @@ static void finish(struct request *req, void *arg)
     thread_assert(&NET);
     struct describe_quorum_response *out = req->out;
     partition_fill(arg, &out->topics[0].partitions[0]);
-    nodes_fill(req, out);
+    nodes_fill(arg, out);
     request_reply(req);
 }
 
@@ -114,26 +116,57 @@ static void answered(void *arg, int32_t node_id, int err, const void *response)
             s->members[i].end_offset = in->applied_index + 1;
 }
 
-static void all_answered(void *arg)
+static void call_ended(void *arg)
 {
     struct survey *s = arg;
-    request_resume(s->req, finish, s);
+    if (--s->open == 0)
+        request_resume(s->req, finish, s);
+}
+
+static void controller_answered(void *arg, int err, const void *response)
+{
+    struct member *m = arg;
+    answered(m->survey, m->node_id, err, response);
+    call_ended(m->survey);
+}
+
+static void member_add(struct survey *s, const struct quorum_status *status, int32_t id)
+{
+    bool here = id == s->req->node->self.id;
+    s->members[s->count++] = (struct member){.survey = s,
+                                             .node_id = id,
+                                             .is_voter = quorum_status_votes(status, id),
+                                             .end_offset = here ? status->applied_index + 1 : -1};
 }
 
 static void members_fill(struct survey *s)
 {
     struct request *req = s->req;
+    const struct image *img = req->image;
     struct quorum_status status;
     quorum_status(req->node->quorum, &status);
-    s->members =
-        arena_need(&req->arena, sizeof(*s->members) * (size_t)(req->image->brokers_count + 1));
-    for (int i = 0; i < req->image->brokers_count; i++) {
-        int32_t id = req->image->brokers[i]->node_id;
-        bool here = id == req->node->self.id;
-        s->members[s->count++] =
-            (struct member){.node_id = id,
-                            .is_voter = quorum_status_votes(&status, id),
-                            .end_offset = here ? status.applied_index + 1 : -1};
+    s->nodes_count = quorum_members(req->node->quorum, s->nodes, QUORUM_MEMBERS_MAX);
+    s->members = arena_need(&req->arena,
+                            sizeof(*s->members) * (size_t)(img->brokers_count + s->nodes_count));
+    FOR_EACH (b, img->brokers, img->brokers_count)
+        member_add(s, &status, (*b)->node_id);
+    FOR_EACH (node, s->nodes, s->nodes_count)
+        if (image_find_broker(img, node->node_id) == NULL)
+            member_add(s, &status, node->node_id);
+}
+
+/* Nodes that are no brokers have only their CONTROLLER listener. */
+static void controllers_ask(struct survey *s, const struct await_image_request *question) ON(NET)
+{
+    struct request *req = s->req;
+    for (int i = req->image->brokers_count; i < s->count; i++) {
+        struct member *m = &s->members[i];
+        if (m->node_id == req->node->self.id)
+            continue;
+        s->open++;
+        peers_call(req->node->peers, req->thread, req->image,
+                   &(struct peers_call){m->node_id, PEERS_CONTROLLER, API_AWAIT_IMAGE, question,
+                                        WAIT_MS_MAX, controller_answered, m});
     }
 }
 
@@ -169,18 +202,20 @@ HANDLER(describe_quorum)
         return;
     }
     struct survey *s = arena_need(&req->arena, sizeof(*s));
-    *s = (struct survey){.req = req};
+    s->req = req;
+    s->open = 1;
     members_fill(s);
     struct await_image_request question;
     await_image_request_init(&question);
     question.index = -1;
     request_hold(req);
+    controllers_ask(s, &question);
     peers_ask(req->node->peers, req->thread, req->image,
               &(struct peers_question){.api_key = API_AWAIT_IMAGE,
                                        .message = &question,
                                        .timeout_ms = WAIT_MS_MAX,
                                        .except = req->node->self.id,
                                        .answered = answered,
-                                       .done = all_answered,
+                                       .done = call_ended,
                                        .arg = s});
 }
