@@ -263,6 +263,9 @@ static int verdict_check(struct doctor *d, const struct metadata_response *m)
     struct verdict verdict = doctor_verdict(&out, m);
     d->current = verdict_is_current(&verdict);
     doctor_verdict_tell(d, &verdict);
+    FOR_EACH (row, out.causes, out.causes_count) /* only this request has called the roll */
+        if (slice_equals_text(row->kind, "voter"))
+            doctor_cause(d, row);
     if (c->first->behind_proxy)
         doctor_tell(d, FINDING_NOTE, "proxy", NULL, "the nodes' own troubles were not checked: %s",
                     channel_error(-ENOTSUP));

@@ -18,6 +18,7 @@ static struct verdict facts_fill(struct request *req, const struct reach *roll)
     if (roll != NULL)
         v = own_verdict_after(v, roll, n->quorum, req->image, &req->arena);
     struct causes causes = causes_read(req->image, n->self.troubles, &req->arena);
+    causes_add_voters(&causes, req->image, &v.facts, &req->arena);
     struct quorum_status status;
     struct utsname system;
     quorum_status(n->quorum, &status);

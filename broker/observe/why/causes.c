@@ -90,3 +90,22 @@ struct causes causes_read(const struct image *img, struct troubles *t, struct ar
     vec_deinit(&list.all);
     return c;
 }
+
+void causes_add_voters(struct causes *c, const struct image *img, const struct verdict_facts *facts,
+                       struct arena *arena)
+{
+    struct cause_row *rows =
+        arena_need(arena, (size_t)(c->count + facts->roll_count) * sizeof(*rows));
+    for (int32_t i = 0; i < c->count; i++)
+        rows[i] = c->rows[i];
+    c->rows = rows;
+    FOR_EACH (row, facts->roll, facts->roll_count)
+        if (row->votes && row->silent && image_find_broker(img, row->node) == NULL)
+            rows[c->count++] = (struct cause_row){
+                .kind = SLICE("voter"),
+                .node = facts->node,
+                .peer = row->node,
+                .age_ms = -1,
+                .text = arena_printf(arena, "node %d is a voter, and does not answer node %d",
+                                     row->node, facts->node)};
+}
