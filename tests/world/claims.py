@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from hardware import HARDWARE
-from plan import Plan
+from plan import PLAIN, Plan
 
 TOLD_S = 6.5  # so long after a harm has begun, the reports must be true
 LOSSES_TOLD_S = 12.0  # packets are lost by chance, so this is twice the manual's "about 6 s"
@@ -41,9 +41,11 @@ class Said(NamedTuple):
     commands: Mapping[str, tuple[int | None, str]]  # the exit status and the output
 
 
-def promise_of(plan: Plan, kind: str, strength: float = 0) -> Promise:
+def promise_of(plan: Plan, kind: str, strength: float = 0, nodes: tuple[int, ...] = ()) -> Promise:
     """From docs/recovery.md, and "Probes" in docs/console.md. `strength` is the milliseconds of a
     slow sync, the share of lost packets, or 1 if a node runs on with a lasting disk error."""
+    if set(nodes) & set(plan.controllers) and kind not in (*PLAIN, "deaf", "far", "thin"):
+        return Promise()  # a node that only votes is never demoted, nor asked for its time
     usual_sync_ms = 1.5 * HARDWARE[plan.hardware].sync_ms  # with the most jitter
     return {
         **dict.fromkeys(("kill", "power", "stop", "pause", "isolate", "deaf", "closed", "mute",

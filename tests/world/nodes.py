@@ -100,8 +100,12 @@ class Node:
                    if self.id in voters else
                    {"controller.quorum.bootstrap.servers":
                     ",".join(f"{address(n)}:{QUORUM_PORT}" for n in voters)})
+        listeners = [f"PLAINTEXT://{own}:{BROKER_PORT}", f"CONTROLLER://{own}:{QUORUM_PORT}"]
+        only_votes = self.id in self.plan.controllers
+        if self.plan.controllers:
+            finding["process.roles"] = "controller" if only_votes else "broker"
         return {"node.id": self.id, **finding, **NODE_SETTINGS, **self.plan.settings,
-                "listeners": f"PLAINTEXT://{own}:{BROKER_PORT},CONTROLLER://{own}:{QUORUM_PORT}",
+                "listeners": ",".join(listeners[only_votes:]),
                 "http.listener": f"http://{own}:{HTTP_PORT}",
                 "log.dirs": ",".join(str(folder / "logs") for folder in self.folders)}
 
@@ -195,16 +199,20 @@ class Cluster:
                  place: Place = Place()) -> None:
         self.plan, self.programs, self.story, self.place = plan, programs, story, place
         self.nodes: dict[int, Node] = {}
-        self.members: list[int] = []
+        self.members: list[int] = []  # the brokers
 
     def add(self, starts: bool = True) -> Node:
         """A node that does not start is held down, until its `release`."""
         number = len(self.nodes) + 1
         node = self.nodes[number] = Node(number, self.plan, self.programs, self.story, self.place)
-        self.members.append(number)
+        if number not in self.plan.controllers:
+            self.members.append(number)
         if starts:
             node.release()
         return node
+
+    def everybody(self) -> list[int]:
+        return [*self.plan.controllers, *self.members]
 
     def well(self) -> list[int]:
         """Returns the members that no harm touches."""

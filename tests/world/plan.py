@@ -61,7 +61,7 @@ RARE_SETTINGS: dict[str, tuple[object, ...]] = {  # these take paths that the de
     "replica.fetch.wait.max.ms": (50, 5000),
     "replica.lag.time.max.ms": (10_000,),
 }
-RARE = 0.1  # the chance of each of those, and of Kafka's times
+RARE = 0.1  # the chance of each of those, of Kafka's times, and of nodes that only vote
 KAFKAS_TIMES = {"broker.session.timeout.ms": 9000, "broker.heartbeat.interval.ms": 2000,
                 "controller.quorum.election.timeout.ms": 1000}
 KAFKAS_STRETCH = 4  # with those, the steps of an act take so many times as long
@@ -103,6 +103,7 @@ class Plan:
     released: tuple[int, ...]  # these keep the last release longest; none: no node has it
     clients: ClientPlan
     acts: tuple[Act, ...]
+    controllers: tuple[int, ...] = ()  # these nodes only vote, and then no other does
 
     @property
     def has_write_caching(self) -> bool:
@@ -259,11 +260,13 @@ def draw(seed: int) -> Plan:
     plan, rng = draw_usual(seed), random.Random(f"{seed} rare")
     if plan.released:  # it cannot be mended
         return plan
-    rare = draw_rare(rng)
+    plan = replace(plan, settings=plan.settings | draw_rare(rng))
     if rng.random() < RARE:
-        return replace(plan, settings=plan.settings | rare | KAFKAS_TIMES,
+        plan = replace(plan, settings=plan.settings | KAFKAS_TIMES,
                        acts=tuple(map(_stretched, plan.acts)))
-    return replace(plan, settings=plan.settings | rare)
+    if rng.random() < RARE:
+        plan = replace(plan, nodes=6, voters=3, controllers=(1, 2, 3))
+    return plan
 
 
 def draw_usual(seed: int) -> Plan:

@@ -85,7 +85,7 @@ class Play:
         if act.name == "lone":  # so that all that is reported comes from its harm
             truth.await_no_reports(self.cluster)
         rng = random.Random(act.choice)
-        order = rng.sample(self.cluster.members, len(self.cluster.members))
+        order = rng.sample(everybody := self.cluster.everybody(), len(everybody))
         if rng.random() < 0.3:
             order.sort(key=lambda node: node != self.watch.latest.controller)
         self.story.tell(f"act \"{act.name}\"; the controller is {self.watch.latest.controller}")
@@ -133,7 +133,7 @@ class Play:
 
     def _harm(self, act: Act, step: Step, node: Node, other: Node,
               work_done: threading.Event) -> None:
-        if node.id not in self.cluster.members:
+        if node.id not in self.cluster.everybody():
             return
         with self.harms.doing(step.kind, node, other.id, step.choice) as harm:
             if act.name == "lone":

@@ -32,6 +32,8 @@ class Operator:
                 "move-disk": self.move_disk, "add": self.add, "drain": self.drain,
                 "replace": self.replace, "burst": self.burst, "upgrade": self.upgrade,
                 "upgrade-some": self.upgrade_some}[kind]
+        if node.id in self.plan.controllers and kind != "restart":
+            node = self.cluster.nodes[self.rng.choice(self.cluster.members)]
         try:
             work(node)
         except GaveUp:

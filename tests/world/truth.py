@@ -38,8 +38,8 @@ def _has_lasting_error(node: Node, harm: Harm) -> bool:
 
 def _look(cluster: Cluster, watch: Watch, harm: Harm, has_disk_error: bool) -> tuple[Known, Said]:
     """The commands take time. Only what was true before and after them counts as known."""
-    nodes = [cluster.nodes[number] for number in cluster.members]
-    asked = next(node.id for node in nodes if node.id not in harm.nodes())
+    nodes = [cluster.nodes[number] for number in cluster.everybody()]
+    asked = next(node for node in cluster.members if node not in harm.nodes())
     missing = _isrs_without(watch, asked, harm.nodes())
     live, ready = ({node.id: probe(cluster.place.address(node.id), name) for node in nodes
                     if node.process and not node.is_paused} for name in ("livez", "readyz"))
@@ -50,9 +50,9 @@ def _look(cluster: Cluster, watch: Watch, harm: Harm, has_disk_error: bool) -> t
                if node.process and not node.is_paused and node.started_at <= harm.began_at}
     strength = {"slow": slow_sync_ns(harm.choice) / 1e6, "lossy": 1 / loses_one_in(harm.choice),
                 "eio": has_disk_error and harm.node in running}.get(harm.kind, 0)
-    return Known(set(cluster.members), set(harm.nodes()), running,
+    return Known(set(cluster.everybody()), set(harm.nodes()), running,
                  {node for node, _ in missing} & running,
-                 promise_of(cluster.plan, harm.kind, strength),
+                 promise_of(cluster.plan, harm.kind, strength, harm.nodes()),
                  cluster.plan.clients.replicas > cluster.plan.clients.min_isr), said
 
 
@@ -85,7 +85,7 @@ def await_no_reports(cluster: Cluster) -> None:
 def await_ready(cluster: Cluster) -> None:
     """The cluster is whole, and no harm is left. A demotion may still have to end."""
     def waiting() -> list[int]:
-        return [node for node in cluster.members
+        return [node for node in cluster.everybody()
                 if probe(cluster.place.address(node), "readyz") != 200]
 
     if not until(lambda: not waiting(), FORGOTTEN_S):

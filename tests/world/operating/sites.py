@@ -106,7 +106,7 @@ class Site:
                                "min.insync.replicas": min(size, 2)}
         settings |= KEY if "backups" in drawn.subjects else {}
         self.cluster = Cluster(
-            dataclasses.replace(plan.draw(drawn.seed), nodes=size, voters=size, disks=1,
+            dataclasses.replace(plan.draw_usual(drawn.seed), nodes=size, voters=size, disks=1,
                                 hardware=drawn.hardware, settings=settings, released=()),
             programs, story.of(name), self.place)
         self.harms = Harms(self.cluster)

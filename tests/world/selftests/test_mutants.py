@@ -76,7 +76,7 @@ def runner_of(mutant, logs):
 
 def seeds(suits):
     plans = (plan for plan in map(draw, itertools.count(1))
-             if not plan.released and not plan.has_kafkas_times and suits(plan))
+             if not (plan.released or plan.has_kafkas_times or plan.controllers) and suits(plan))
     return itertools.islice(plans, SEEDS_MAX)
 
 

@@ -29,7 +29,7 @@ def trace(output):
 
 def first_seed(is_wanted):
     return next(str(seed) for seed in itertools.count(1)
-                if not (plan := draw(seed)).released and is_wanted(plan))
+                if not (plan := draw(seed)).released and not plan.controllers and is_wanted(plan))
 
 
 @pytest.mark.skipif(not shutil.which("gdb"), reason="gdb is not installed")

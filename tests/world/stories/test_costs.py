@@ -12,7 +12,7 @@ from clients import ClientPlan
 from hardware import HARDWARE
 from judge import ONE_HARM_S
 from nodes import Programs
-from plan import Act, draw
+from plan import Act, draw_usual
 from play import Play
 
 LASTS_S = 12
@@ -20,7 +20,7 @@ SLOWEST = 0.999  # as a harm's choice: a sync takes 64 ms
 QUICK_S = 0.05  # a write that waits for the harmed node takes longer
 PAUSE_S_MAX = 1  # of a writer that nothing holds up
 PLAN = dataclasses.replace(
-    draw(1), nodes=3, voters=3, disks=1, hardware="cloud", settings={}, released=(),
+    draw_usual(1), nodes=3, voters=3, disks=1, hardware="cloud", settings={}, released=(),
     clients=ClientPlan(replicas=3, min_isr=2, partitions=3), acts=(Act("one harm", (), 0),))
 
 
