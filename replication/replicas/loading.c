@@ -6,9 +6,9 @@
  * find them.
  *
  * A partition can be in two log folders, because it was being moved or because one of the folders
- * was missing for a while. The log that goes further, by the leader epoch of its last record and
- * then by offset, is used. The other one is deleted if the first one has all of its records, and is
- * set aside otherwise. An unfinished copy is continued (disk_moves.h).
+ * was missing for a while. The log that continues the other is used, or else the one that goes
+ * further by leader epoch and then by offset. The other one is deleted if the first one has all of
+ * its records, and is set aside otherwise. An unfinished copy is continued (disk_moves.h).
  *
  * A partition whose log is damaged below its recovery point is in the table without a log. Its data
  * is kept and never served. When another replica leads, it is fetched anew (recovering.h).
@@ -225,13 +225,14 @@ static const char *folder_dash(const char *name, int32_t *index)
     return dash;
 }
 
-/* The latest epoch may have no record, and a later leader may have committed more of the epoch
- * before it. But if all records were deleted, the log knows only its latest epoch. */
-static int32_t last_record_epoch(const struct log *log)
+/* Whether `x` goes on after the last record of `y`. A later epoch of `y` then has no record, and
+ * the leader after it may have committed the rest of `x`. */
+static bool continues(const struct log *x, const struct log *y)
 {
-    int64_t end = log_end_offset(log);
-    bool all_deleted = end > 0 && log_start_offset(log) >= end;
-    return all_deleted ? log_latest_epoch(log, NULL) : log_epoch_at(log, end - 1);
+    int64_t last = log_end_offset(y) - 1;
+    bool shared = last >= MAX(log_start_offset(x), log_start_offset(y)) &&
+                  log_epoch_at(x, last) == log_epoch_at(y, last);
+    return log_end_offset(x) > log_end_offset(y) && (shared || last < 0);
 }
 
 /* Whether `a` has more of the partition than `b`. A log that cannot be opened counts as the one
@@ -241,8 +242,10 @@ static bool goes_further(const struct replica_entry *a, const struct replica_ent
     if (a->base.partition == NULL || b->base.partition == NULL)
         return a->base.partition == NULL;
     const struct log *x = partition_log(a->base.partition), *y = partition_log(b->base.partition);
-    int32_t x_epoch = last_record_epoch(x), y_epoch = last_record_epoch(y);
-    return x_epoch != y_epoch ? x_epoch > y_epoch : log_end_offset(x) > log_end_offset(y);
+    int32_t x_epoch = log_latest_epoch(x, NULL), y_epoch = log_latest_epoch(y, NULL);
+    return x_epoch != y_epoch && !continues(x, y) && !continues(y, x)
+               ? x_epoch > y_epoch
+               : log_end_offset(x) > log_end_offset(y);
 }
 
 /* Whether each record of `less` is in the log of `more` as well, or was there and has expired. */

@@ -433,13 +433,13 @@ REPLICAS_TEST(of_two_logs_the_one_that_goes_further_is_used)
     }
 }
 
-/* As if a power cut had taken the records of epoch 3, but not the file that lists the epoch. */
-static void write_log_with_empty_epoch(int dir, int records)
+/* As if a power cut had taken the records of this epoch, but not the file that lists it. */
+static void write_log_with_empty_epoch(int dir, int records, int epoch)
 {
     char path[200], epochs[40];
     write_log(dir, records, 0);
     snprintf(path, sizeof(path), "%s/t-0/leader-epoch-checkpoint", folders[dir]);
-    snprintf(epochs, sizeof(epochs), "0\n2\n1 0\n3 %d\n", records);
+    snprintf(epochs, sizeof(epochs), "0\n2\n1 0\n%d %d\n", epoch, records);
     assert_int_equal(fs_put_text(&fs_real, path, epochs), 0);
 }
 
@@ -461,7 +461,18 @@ REPLICAS_TEST(an_epoch_without_records_does_not_make_a_log_go_further)
     for (int further = 0; further < 2; further++) {
         replicas_close(start_on_two());
         write_log(further, 9, 0);
-        write_log_with_empty_epoch(1 - further, 5);
+        write_log_with_empty_epoch(1 - further, 5, 3);
+        assert_start_uses(further, 9);
+    }
+}
+
+/* The leader of epoch 4 committed records of epoch 1, where the other log has one of epoch 3. */
+REPLICAS_TEST(of_two_histories_that_with_the_later_epoch_is_used_even_if_it_is_empty)
+{
+    for (int further = 0; further < 2; further++) {
+        replicas_close(start_on_two());
+        write_log_with_empty_epoch(further, 9, 4);
+        write_log(1 - further, 5, 1);
         assert_start_uses(further, 9);
     }
 }
