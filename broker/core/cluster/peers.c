@@ -249,14 +249,15 @@ void peers_call(struct peers *p, struct net_thread *thread, const struct image *
     *s = (struct single){t, client, call->answered, call->arg};
     vec_push(&t->singles, s);
     client_log_nothing(client);
-    client_send(client, call->api_key, 0, call->message, call->timeout_ms, single_answered, s);
+    client_send(client, call->api_key, call->version, call->message, call->timeout_ms,
+                single_answered, s);
 }
 
 /* --- One question to several brokers --- */
 
 struct survey {
     struct peers_question question; /* without its message, which was sent */
-    int open;                       /* pending answers, plus one during peers_ask() */
+    int open;                       /* pending answers, plus one while it is sent */
 };
 
 struct survey_call {
@@ -282,6 +283,14 @@ static void answered(void *arg, int err, const void *response)
     one_done(s);
 }
 
+static struct survey_call *call_new(struct survey *s, int32_t node_id)
+{
+    struct survey_call *call = mem_zalloc(sizeof(*call));
+    *call = (struct survey_call){s, node_id};
+    s->open++;
+    return call;
+}
+
 void peers_ask(struct peers *p, struct net_thread *thread, const struct image *img,
                const struct peers_question *question)
 {
@@ -296,11 +305,23 @@ void peers_ask(struct peers *p, struct net_thread *thread, const struct image *i
             question->answered(question->arg, b->node_id, -ECANCELED, NULL);
             continue;
         }
-        s->open++;
-        struct survey_call *call = mem_zalloc(sizeof(*call));
-        *call = (struct survey_call){s, b->node_id};
         client_send(client, question->api_key, question->version, question->message,
-                    question->timeout_ms, answered, call);
+                    question->timeout_ms, answered, call_new(s, b->node_id));
     }
+    one_done(s);
+}
+
+void peers_ask_controllers(struct peers *p, struct net_thread *thread, const struct image *img,
+                           const struct quorum_member *members, int count,
+                           const struct peers_question *question)
+{
+    struct survey *s = mem_zalloc(sizeof(*s));
+    *s = (struct survey){.question = *question, .open = 1};
+    FOR_EACH (m, members, count)
+        if (image_find_broker(img, m->node_id) == NULL && m->node_id != question->except)
+            peers_call(p, thread, img,
+                       &(struct peers_call){m->node_id, PEERS_CONTROLLER, question->api_key,
+                                            question->message, question->timeout_ms, answered,
+                                            call_new(s, m->node_id), question->version});
     one_done(s);
 }

@@ -64,7 +64,7 @@ bool peers_connect_as_node(const struct peers *p, struct net_thread *thread,
 
 enum peers_port { PEERS_BROKER, PEERS_CONTROLLER, PEERS_AS_NODE }; /* as in the three above */
 
-/* One request of version 0, on a new connection that ends with it. */
+/* One request, on a new connection that ends with it. */
 struct peers_call {
     int32_t node_id;
     enum peers_port port;
@@ -75,6 +75,7 @@ struct peers_call {
      * thread has too many such calls, and with -ECANCELED after peers_stop(). */
     client_answered *answered;
     void *arg;
+    int16_t version;
 };
 void peers_call(struct peers *p, struct net_thread *thread, const struct image *img,
                 const struct peers_call *call) ON(NET);
@@ -94,3 +95,7 @@ struct peers_question {
 /* Sends the question to all unfenced brokers of the image, and gathers the answers. */
 void peers_ask(struct peers *p, struct net_thread *thread, const struct image *img,
                const struct peers_question *question) ON(NET);
+/* Sends it to those of the quorum's members that are no brokers, at their CONTROLLER listeners. */
+void peers_ask_controllers(struct peers *p, struct net_thread *thread, const struct image *img,
+                           const struct quorum_member *members, int count,
+                           const struct peers_question *question) ON(NET);

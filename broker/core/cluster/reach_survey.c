@@ -136,11 +136,11 @@ static void links_try(struct reach_survey *s, const int32_t *nodes, int count)
         if (one_votes(s, id))
             peers_call(s->q.peers, s->q.thread, s->img,
                        &(struct peers_call){id, PEERS_CONTROLLER, API_CLUSTER_STATUS, &who, TRY_MS,
-                                            tried, call_new(s, id, true)});
+                                            tried, .arg = call_new(s, id, true)});
         if (both_are_brokers(s, id))
             peers_call(s->q.peers, s->q.thread, s->img,
                        &(struct peers_call){id, PEERS_BROKER, API_API_VERSIONS, &versions, TRY_MS,
-                                            tried, call_new(s, id, false)});
+                                            tried, .arg = call_new(s, id, false)});
     }
 }
 
@@ -196,7 +196,7 @@ static void node_ask(struct reach_survey *s, int32_t id, int32_t *nodes, int cou
     peers_call(s->q.peers, s->q.thread, s->img,
                &(struct peers_call){id, controller_port ? PEERS_CONTROLLER : PEERS_AS_NODE,
                                     API_CLUSTER_STATUS, &in, s->ask_ms, told,
-                                    call_new(s, id, controller_port)});
+                                    .arg = call_new(s, id, controller_port)});
 }
 
 /* The metadata does not say whether a node that only votes is up, so it counts as up. */

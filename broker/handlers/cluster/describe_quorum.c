@@ -14,7 +14,6 @@
 #define WAIT_MS_MAX 1000
 
 struct member {
-    struct survey *survey;
     int32_t node_id;
     bool is_voter;
     int64_t end_offset; /* -1: it did not answer */
@@ -23,7 +22,7 @@ struct member {
 struct survey {
     struct request *req;
     int count;
-    int open;               /* calls that have not ended; those to all brokers count as one */
+    int open;               /* of the two questions, to brokers and to controllers */
     struct member *members; /* the brokers, and then the other nodes of the quorum */
     struct quorum_member nodes[QUORUM_MEMBERS_MAX];
     int nodes_count;
@@ -116,25 +115,17 @@ static void answered(void *arg, int32_t node_id, int err, const void *response)
             s->members[i].end_offset = in->applied_index + 1;
 }
 
-static void call_ended(void *arg)
+static void question_ended(void *arg)
 {
     struct survey *s = arg;
     if (--s->open == 0)
         request_resume(s->req, finish, s);
 }
 
-static void controller_answered(void *arg, int err, const void *response)
-{
-    struct member *m = arg;
-    answered(m->survey, m->node_id, err, response);
-    call_ended(m->survey);
-}
-
 static void member_add(struct survey *s, const struct quorum_status *status, int32_t id)
 {
     bool here = id == s->req->node->self.id;
-    s->members[s->count++] = (struct member){.survey = s,
-                                             .node_id = id,
+    s->members[s->count++] = (struct member){.node_id = id,
                                              .is_voter = quorum_status_votes(status, id),
                                              .end_offset = here ? status->applied_index + 1 : -1};
 }
@@ -153,21 +144,6 @@ static void members_fill(struct survey *s)
     FOR_EACH (node, s->nodes, s->nodes_count)
         if (image_find_broker(img, node->node_id) == NULL)
             member_add(s, &status, node->node_id);
-}
-
-/* Nodes that are no brokers have only their CONTROLLER listener. */
-static void controllers_ask(struct survey *s, const struct await_image_request *question) ON(NET)
-{
-    struct request *req = s->req;
-    for (int i = req->image->brokers_count; i < s->count; i++) {
-        struct member *m = &s->members[i];
-        if (m->node_id == req->node->self.id)
-            continue;
-        s->open++;
-        peers_call(req->node->peers, req->thread, req->image,
-                   &(struct peers_call){m->node_id, PEERS_CONTROLLER, API_AWAIT_IMAGE, question,
-                                        WAIT_MS_MAX, controller_answered, m});
-    }
 }
 
 /* Fills in the answer's topics. Returns true if the request names only the metadata partition. Any
@@ -203,19 +179,18 @@ HANDLER(describe_quorum)
     }
     struct survey *s = arena_need(&req->arena, sizeof(*s));
     s->req = req;
-    s->open = 1;
+    s->open = 2;
     members_fill(s);
-    struct await_image_request question;
-    await_image_request_init(&question);
-    question.index = -1;
+    struct await_image_request any = {.index = -1};
+    struct peers_question question = {.api_key = API_AWAIT_IMAGE,
+                                      .message = &any,
+                                      .timeout_ms = WAIT_MS_MAX,
+                                      .except = req->node->self.id,
+                                      .answered = answered,
+                                      .done = question_ended,
+                                      .arg = s};
     request_hold(req);
-    controllers_ask(s, &question);
-    peers_ask(req->node->peers, req->thread, req->image,
-              &(struct peers_question){.api_key = API_AWAIT_IMAGE,
-                                       .message = &question,
-                                       .timeout_ms = WAIT_MS_MAX,
-                                       .except = req->node->self.id,
-                                       .answered = answered,
-                                       .done = call_ended,
-                                       .arg = s});
+    peers_ask_controllers(req->node->peers, req->thread, req->image, s->nodes, s->nodes_count,
+                          &question);
+    peers_ask(req->node->peers, req->thread, req->image, &question);
 }

@@ -1,13 +1,19 @@
 /* UpdateFeatures (KIP-584, 778): either all updates are made, or none. */
 #include <stdio.h>
 
+#include "broker/core/cluster/peers.h"
 #include "broker/core/config/features.h"
 #include "broker/core/requests/request.h"
 #include "broker/core/requests/submissions.h"
 #include "broker/node.h"
+#include "coord/controller/report.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/level.h"
 #include "coord/metadata/command.h"
+#include "proto/client/versions.h"
+
+#define ANSWER_MS             3000
+#define VERSION_WITH_FEATURES 3 /* of ApiVersions */
 
 enum upgrade_type { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
 
@@ -96,13 +102,10 @@ static void submit(struct request *req, const struct update_features_request *in
     submissions_end(req, all);
 }
 
-HANDLER(update_features)
+static void conclude(struct request *req, enum error_code err, const char *reason) ON(NET)
 {
-    thread_assert(&NET);
-    char reason[200] = "";
-    enum error_code err = req->image == NULL ? ERR_NOT_CONTROLLER : ERR_NONE;
-    for (int i = 0; err == ERR_NONE && i < in->feature_updates_count; i++)
-        err = check(req, i, reason);
+    const struct update_features_request *in = req->in;
+    struct update_features_response *out = req->out;
     if (err == ERR_NONE && !in->validate_only && in->feature_updates_count > 0) {
         submit(req, in, out);
         return;
@@ -114,4 +117,74 @@ HANDLER(update_features)
             "The update failed for all features since the following feature had an error: %s",
             reason);
     finish(req);
+}
+
+/* --- Nodes that only vote --- */
+
+/* A node exits at a level that it does not know. The metadata has the levels of brokers only. */
+struct survey {
+    struct request *req;
+    int level;
+    struct quorum_status status;
+    int silent;       /* voters */
+    char reason[200]; /* "": the level may be raised */
+};
+
+static void controller_answered(void *arg, int32_t node_id, int err, const void *response)
+{
+    struct survey *s = arg;
+    int known = err == 0 ? versions_level(response) : 0;
+    if (known > 0 && known < s->level && node_only_votes(s->req->image, node_id))
+        snprintf(s->reason, sizeof(s->reason),
+                 "Node %d knows the levels only up to %d. Install the new version there, and "
+                 "restart it.",
+                 node_id, known);
+    else if (known == 0 && quorum_status_votes(&s->status, node_id) &&
+             2 * ++s->silent >= s->status.voters_count)
+        snprintf(s->reason, sizeof(s->reason),
+                 "Too few voters have told their version. Node %d does not answer.", node_id);
+}
+
+static void all_answered(void *arg)
+{
+    thread_assert(&NET);
+    const struct survey *s = arg;
+    if (request_unhold(s->req))
+        conclude(s->req, s->reason[0] != '\0' ? ERR_INVALID_UPDATE_VERSION : ERR_NONE, s->reason);
+}
+
+static void controllers_ask(struct request *req, int level) ON(NET)
+{
+    struct node *n = req->node;
+    struct quorum_member *members = arena_need(&req->arena, sizeof(*members) * QUORUM_MEMBERS_MAX);
+    int count = quorum_members(n->quorum, members, QUORUM_MEMBERS_MAX);
+    struct survey *s = arena_need(&req->arena, sizeof(*s));
+    *s = (struct survey){.req = req, .level = level};
+    quorum_status(n->quorum, &s->status);
+    struct api_versions_request in;
+    api_versions_request_init(&in);
+    in.client_software_name = SLICE("millrace");
+    in.client_software_version = SLICE("upgrade");
+    request_hold(req);
+    peers_ask_controllers(n->peers, req->thread, req->image, members, count,
+                          &(struct peers_question){API_API_VERSIONS, VERSION_WITH_FEATURES, &in,
+                                                   ANSWER_MS, n->self.id, controller_answered,
+                                                   all_answered, s});
+}
+
+HANDLER(update_features)
+{
+    thread_assert(&NET);
+    char reason[200] = "";
+    int level = 0;
+    enum error_code err = req->image == NULL ? ERR_NOT_CONTROLLER : ERR_NONE;
+    for (int i = 0; err == ERR_NONE && i < in->feature_updates_count; i++) {
+        err = check(req, i, reason);
+        if (slice_equals_text(in->feature_updates[i].feature, LEVEL_FEATURE))
+            level = in->feature_updates[i].max_version_level;
+    }
+    if (err == ERR_NONE && level > level_of(req->image))
+        controllers_ask(req, level);
+    else
+        conclude(req, err, reason);
 }
