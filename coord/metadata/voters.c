@@ -24,7 +24,8 @@ static bool rack_votes(const struct voters_member *members, int count, struct sl
 }
 
 /* Chooses a standby that is alive and stays in the cluster. One in a rack without a voter is
- * preferred, then one that the file names, then the lowest node id. A demoted one comes last. */
+ * preferred, then one that the file names, then one that is no broker, then the lowest node id. A
+ * demoted one comes last. */
 const struct voters_member *voters_candidate(const struct voters_member *members, int count)
 {
     const struct voters_member *best = NULL;
@@ -32,7 +33,8 @@ const struct voters_member *voters_candidate(const struct voters_member *members
     FOR_EACH (m, members, count) {
         if (m->voter || m->leaving || m->gone || m->stuck || !voters_is_alive(m))
             continue;
-        int rank = 4 * m->sick + 2 * rack_votes(members, count, m->rack) + !m->named;
+        int rank =
+            8 * m->sick + 4 * rack_votes(members, count, m->rack) + 2 * !m->named + m->broker;
         if (best == NULL || rank < best_rank || (rank == best_rank && m->node_id < best->node_id)) {
             best = m;
             best_rank = rank;

@@ -29,6 +29,7 @@ struct voters_member {
     bool leaving;  /* it is being drained */
     bool gone;     /* it was drained, and is no longer registered */
     bool named;    /* controller.quorum.voters names it */
+    bool broker;   /* it is registered as one */
     bool founder;  /* it formed the cluster together with others */
     bool sick;     /* its broker is demoted (../image/demotion.h) */
     bool stuck;    /* so badly that it may not be able to store the log */

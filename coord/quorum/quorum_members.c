@@ -206,6 +206,7 @@ static struct voters_member member_of(const struct quorum *q, const struct image
                                   .majority_us = places_majority_us(q, s->id),
                                   .gone = drained && b == NULL,
                                   .named = places_in_file(q, node_id) != NULL,
+                                  .broker = b != NULL,
                                   .founder = s->id == raft_id_of(node_id, 0),
                                   .silent_ms = heard_ms >= 0 ? now_ms - heard_ms : INT64_MAX,
                                   .rack = b != NULL ? b->rack : SLICE_NULL};

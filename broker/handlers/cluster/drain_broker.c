@@ -10,6 +10,7 @@
 #include "broker/core/requests/submissions.h"
 #include "broker/node.h"
 #include "coord/controller/balance.h"
+#include "coord/controller/report.h"
 #include "coord/image/image_resources.h"
 #include "coord/metadata/command.h"
 #include "coord/metadata/voters.h"
@@ -30,8 +31,8 @@ static enum error_code check_vote(struct request *req, int32_t node_id, char rea
     for (int i = 0; i < count; i++) {
         int32_t id = members[i].node_id;
         voters += members[i].voter;
-        const struct image_broker *b = image_find_broker(req->image, id);
-        able += !members[i].voter && b != NULL && !b->fenced && !drain_is_wanted(req->image, id);
+        able += !members[i].voter && !drain_is_wanted(req->image, id) &&
+                (image_broker_here(req->image, id) || node_only_votes(req->image, id));
     }
     if (!votes(req->node, node_id) || able > 0 || voters > voters_wanted(req->image))
         return ERR_NONE;
@@ -104,6 +105,9 @@ HANDLER(drain_broker)
     out->partitions_left = img != NULL ? drain_left(img, in->broker_id) : 0;
     /* A broker may be unregistered and still have replicas, because Kafka's tool allows that. */
     bool known = registered || out->partitions_left > 0;
+    /* A node that only votes has nothing else to give away. */
+    known |= img != NULL && node_only_votes(img, in->broker_id) &&
+             (!wanted || votes(req->node, in->broker_id));
     if (img == NULL)
         err = ERR_NOT_CONTROLLER;
     else if (!known && !wanted)

@@ -1,5 +1,6 @@
 """Three nodes that only vote, beside three brokers."""
 import dataclasses
+import time
 
 import pytest
 
@@ -39,3 +40,28 @@ def test_a_voter_that_hangs_is_named_at_once(request, victim):
 def test_doctor_checks_the_clocks_of_the_brokers(request):
     _, doctor = said_beside(request, "clock", 5)
     assert doctor.status == 1 and "the time on broker 5" in doctor.text
+
+
+class Replacing(Play):
+    victim, is_dead = 0, False
+
+    def _play(self, act):
+        cluster = self.cluster
+        cluster.plan = dataclasses.replace(PLAN, controllers=tuple({1, 2, 3, 7} - {self.victim}))
+        cluster.add()
+        if self.is_dead:
+            cluster.nodes[self.victim].kill()
+        time.sleep(3)
+        self.operator.command("cluster", "drain", self.victim)
+        cluster.nodes[self.victim].stop()
+        time.sleep(20)  # a trouble would be reported by now
+
+
+@pytest.mark.parametrize("victim, is_dead", [(1, False), (2, False), (3, False), (2, True)])
+def test_a_drained_controller_leaves_its_vote_to_a_spare_one(request, victim, is_dead):
+    binary = request.config.option.binary
+    play = Replacing(PLAN, Programs(binary, binary, {}, lambda node, pid: None))
+    play.victim, play.is_dead = victim, is_dead
+    play.run()
+    assert not play.story.findings
+    assert set(play.watch.voters) == {1, 2, 3, 7} - {victim}

@@ -44,6 +44,15 @@ TEST(dead_voter_loses_its_vote_before_another_gets_one)
     expect(next(m, 4, 3), VOTERS_SETTLED, -1);
 }
 
+TEST(spare_controller_gets_a_vote_before_a_broker)
+{
+    struct voters_member m[] = {voter(1), voter(2), standby(4), standby(7)};
+    m[0].leader = m[2].broker = true;
+    expect(next(m, 4, 3), VOTERS_PROMOTE, 7);
+    m[3].silent_ms = SILENT_MS;
+    expect(next(m, 4, 3), VOTERS_PROMOTE, 4);
+}
+
 TEST(dead_voter_keeps_its_vote_where_nobody_can_take_it)
 {
     struct voters_member m[] = {voter(1), voter(2), voter(3), standby(4)};
