@@ -42,7 +42,8 @@ class Operator:
     def _was_disturbed(self, since: float) -> bool:
         """A node may need some seconds after a harm until it serves again."""
         whole_at = max(moment for moment in self.story.whole_at if moment <= since)
-        return any(harm.kind not in MILD and harm.overlaps(max(whole_at, since - 10), float("inf"))
+        start = max(whole_at, since - 10 - self.plan.later_s)
+        return any(harm.kind not in MILD and harm.overlaps(start, float("inf"))
                    for harm in self.story.harms)
 
     def command(self, *words: object,
