@@ -23,7 +23,7 @@ def slow(tmp_path):
     """Yields (a cluster that is not up yet, the disk with the logs of node 1)."""
     cluster = Production(tmp_path / "cluster", log_dirs="logs", metadata_log_dir="metadata",
                       num_network_threads=1, log_dir_reserve_bytes=4096,
-                      broker_slow_detection_enable="false")
+                      broker_slow_detection_enable="false", auto_balance="false")
     disk = SlowDisk(tmp_path, cluster.dir / "node-1" / "logs", 256)
     try:
         yield cluster, disk
