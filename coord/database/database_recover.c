@@ -1,6 +1,7 @@
 /* After a disaster, one node is left. This file changes the state so that this node can go on with
  * it. */
 #include "coord/database/database_internal.h"
+#include "coord/image/cordon.h"
 #include "coord/image/image_resources.h"
 #include "coord/image/image_schemas.h"
 #include "coord/image/image_tier.h"
@@ -68,10 +69,14 @@ void database_take_over(struct database *s, int32_t node_id, bool own_log)
                       " WHERE ','||isr||','||elr||',' LIKE '%%,%d,%%';",
                       node_id, node_id);
     else
-        /* A new log begins with index 1, and broker epochs come from its indexes. */
-        buffer_printf(&sql, "UPDATE brokers SET epoch=0;"
-                            "UPDATE cluster SET value=0"
-                            " WHERE key IN ('image_index', 'applied_index');");
+        /* A new log begins with index 1, and broker epochs come from its indexes. The nodes may be
+         * others, too, and have the ids of drained ones. */
+        buffer_printf(&sql,
+                      "UPDATE brokers SET epoch=0;"
+                      "UPDATE cluster SET value=0"
+                      " WHERE key IN ('image_index', 'applied_index');"
+                      "DELETE FROM resource_configs WHERE kind=%d AND name='" SLICE_FMT "';",
+                      RESOURCE_BROKER, SLICE_ARG(BROKER_DRAIN));
     buffer_append(&sql, "COMMIT", sizeof("COMMIT"));
     if (sqlite3_exec(s->db, (const char *)sql.data, NULL, NULL, NULL) != SQLITE_OK)
         database_fail(s->db, "take over");

@@ -345,6 +345,22 @@ def test_a_restore_says_what_retention_takes_and_can_keep_it(make_cluster, tmp_p
     assert values_of(cluster, "old") == [values]
 
 
+def test_a_restored_broker_may_have_the_id_of_a_drained_one(make_cluster, tmp_path):
+    lost, url = make_cluster(3), tmp_path / "backup"
+    values = fill(lost, lost.create_topic("t", replicas=1), 5)
+    for words in ("voters", "1"), ("drain", "1"):
+        done = run("cluster", *words, "-b", lost.address(2))
+        assert done.returncode == 0, done.stderr
+    lost.stop(1)
+    create(lost, url)
+    lose_everything(lost)
+    one = make_cluster(1)
+    come_back(one, url, "--brokers", 1)
+    assert values_of(one, "t") == [values]
+    made = run("topic", "create", "new", "--replicas", "1", "-b", one.bootstrap())
+    assert made.returncode == 0, made.stderr
+
+
 def test_fewer_or_other_brokers_serve_at_once(make_cluster, tmp_path):
     lost, url = make_cluster(3), tmp_path / "backup"
     values = fill(lost, lost.create_topic("t", min_insync_replicas="2"), 5)
