@@ -105,6 +105,11 @@ int quorum_members(struct quorum *q, struct quorum_member *out, int max)
     return count;
 }
 
+bool quorum_lacks_room(const struct quorum *q)
+{
+    return atomic_load(&q->lacks_room);
+}
+
 struct quorum_pace quorum_pace(const struct quorum *q)
 {
     return (struct quorum_pace){atomic_load(&q->log_end_offset), atomic_load(&q->commits),

@@ -126,6 +126,8 @@ void quorum_free(struct quorum *q); /* q was stopped, or is NULL */
 
 struct image *quorum_image(struct quorum *q); /* a new reference, or NULL. Any thread. */
 void quorum_status(struct quorum *q, struct quorum_status *out); /* any thread */
+/* Any thread. The metadata's disk is full, so this node learns of no change. */
+bool quorum_lacks_room(const struct quorum *q);
 /* Speed and progress of the metadata log. */
 struct quorum_pace {
     int64_t log_end_offset; /* of this node's log */

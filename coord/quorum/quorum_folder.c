@@ -114,7 +114,8 @@ void folder_note_retries(const struct quorum *q)
 
 void folder_note_full(void *arg)
 {
-    const struct quorum *q = arg;
+    struct quorum *q = arg;
+    atomic_store(&q->lacks_room, true);
     folder_note(q, -ENOSPC);
     if (q->options.callbacks.disk_full != NULL)
         q->options.callbacks.disk_full(q->options.callbacks.arg);

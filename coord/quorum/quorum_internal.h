@@ -231,6 +231,7 @@ struct quorum {
 
     _Atomic int64_t log_end_offset, commits, commit_us; /* see struct quorum_pace */
     _Atomic bool groups_watched;
+    _Atomic bool lacks_room; /* this turn of the QUORUM thread has met a full disk */
     _Atomic int64_t unclean_elections;
 
     /* QUORUM only */

@@ -548,6 +548,7 @@ int raft_side_apply(struct quorum *q, struct raft_apply *req, const struct raft_
 
 void raft_side_turn(struct quorum *q)
 {
+    atomic_store(&q->lacks_room, false);
     log_turn(q);
     if (raft_state(&q->raft) == RAFT_UNAVAILABLE) {
         LOG_ERROR("raft is unavailable, stopping", "detail=\"%s\"", q->raft.errmsg);

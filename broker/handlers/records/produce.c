@@ -90,6 +90,9 @@ static enum error_code append_to(struct request *req, struct replica *r, struct 
                                  struct produce_partition_result *out)
 {
     thread_assert(&NET);
+    /* Such a leader cannot learn of a handover, so it will be replaced without one. */
+    if (acks == 1 && quorum_lacks_room(req->node->quorum))
+        acks = ACKS_ALL;
     struct partition_append_result result;
     bool may_overtake = req->conn->gaps.firsts != 0 &&
                         sequence_gaps_may_overtake(&req->conn->gaps, guard->header,
