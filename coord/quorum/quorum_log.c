@@ -11,10 +11,13 @@
 #include "coord/quorum/quorum_folder.h"
 #include "coord/quorum/quorum_internal.h"
 #include "coord/quorum/quorum_segments.h"
+#include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/mutant.h"
+#include "proto/base/troubles.h"
 
 #define RETRY_MS 1000 /* until libraft repeats what the disk has refused */
+#define LATE_MS  500
 #define ATTEMPTS 10
 #define LOOK_AT  64 /* how many descriptor numbers to check */
 
@@ -145,6 +148,9 @@ static void append_done(struct raft_io_append *req, int status)
         cut_confirm(wrap->q, wrap->cut);
     if (status == 0)
         promises_raise(wrap->q, wrap->last);
+    wrap->q->log.appends--;
+    wrap->q->log.moved_ms = clock_monotonic_ms();
+    troubles_clear(wrap->q->options.troubles, TROUBLE_METADATA_LOG, -1, wrap->q->raft_dir);
     log_take(wrap->q);
     wrap->cb(wrap->inner, status);
     free(wrap);
@@ -162,6 +168,8 @@ static int append_wrapped(struct raft_io *io, struct raft_io_append *req,
     log->next += n;
     wrap->last = log->next - 1;
     log->term = entries[n - 1].term;
+    if (log->appends++ == 0)
+        log->moved_ms = clock_monotonic_ms();
     log_lend(q);
     int rv = log->io_append(io, &wrap->req, entries, n, append_done);
     if (rv != 0)
@@ -332,6 +340,10 @@ void log_turn(const struct quorum *q)
     if (strncmp(q->io.errmsg, "write failed", 12) == 0 ||
         strncmp(q->io.errmsg, "short write", 11) == 0)
         write_failed(q, q->io.errmsg);
+    /* A node applies what the others have stored, so nothing else shows this. */
+    if (q->log.appends > 0 && clock_monotonic_ms() - q->log.moved_ms >= LATE_MS)
+        troubles_note(q->options.troubles, TROUBLE_METADATA_LOG, -1, q->raft_dir,
+                      "a write does not finish");
 }
 
 /* Returns what follows `words` at the beginning of `message`, or NULL. */

@@ -35,6 +35,8 @@ struct quorum_log {
     raft_term term;           /* term of the last entry */
     bool cut;                 /* the log was cut since the last append */
     VEC(struct log_cut) cuts; /* cuts that are not confirmed yet, the oldest first */
+    int appends;              /* under way */
+    int64_t moved_ms;         /* when the last one ended, or the first one began */
     FILE *notes;
     struct promises promises;
     FILE *promises_file;
@@ -60,7 +62,7 @@ int log_init(struct quorum *q) MUST_CHECK;
 int log_snapshot_put(struct quorum *q, unsigned trailing, raft_index first,
                      struct raft_io_snapshot_put *req, const struct raft_snapshot *snapshot,
                      raft_io_snapshot_put_cb cb) MUST_CHECK;
-/* Called on every turn. Stops the process when a write has failed. */
+/* Called on every turn. Stops the process when a write has failed, and notes one that hangs. */
 void log_turn(const struct quorum *q);
 void log_deinit(struct quorum *q);
 /* Some steps need a descriptor, and the process would have to stop without one. Call log_lend()

@@ -28,9 +28,9 @@ struct troubles {
 
 const char *trouble_kind_name(enum trouble_kind kind)
 {
-    static const char *const names[TROUBLE_KINDS] = {"folder",          "syncs",    "broker_port",
-                                                     "controller_port", "lookup",   "cluster",
-                                                     "fetch",           "heartbeat"};
+    static const char *const names[TROUBLE_KINDS] = {
+        "folder",  "syncs", "broker_port", "controller_port", "lookup",
+        "cluster", "fetch", "heartbeat",   "metadata_log"};
     return (unsigned)kind < TROUBLE_KINDS ? names[kind] : "other";
 }
 
@@ -253,4 +253,12 @@ void troubles_list_all(struct troubles *t, struct trouble_list *out)
             vec_push(&out->all, one->trouble);
     }
     mutex_unlock(&t->lock);
+}
+
+bool trouble_list_has(const struct trouble_list *list, int32_t node, enum trouble_kind kind)
+{
+    FOR_EACH (one, list->all.items, list->all.count)
+        if (one->node == node && one->kind == kind)
+            return true;
+    return false;
 }

@@ -30,6 +30,7 @@ enum trouble_kind {
     TROUBLE_CLUSTER = 5,         /* the cluster is set up wrongly; the error is a whole sentence */
     TROUBLE_FETCH = 6,           /* the followers get no records from a peer */
     TROUBLE_HELLO = 7,           /* the controller takes no heartbeats */
+    TROUBLE_METADATA_LOG = 8,    /* no write of that log ends, so the node's vote does not count */
     TROUBLE_KINDS
 };
 
@@ -78,6 +79,7 @@ void troubles_hear(struct troubles *t, int32_t node, const struct trouble_list *
                    int64_t valid_ms);
 /* Appends the lasting troubles of this node, and those that it heard. */
 void troubles_list_all(struct troubles *t, struct trouble_list *out);
+bool trouble_list_has(const struct trouble_list *list, int32_t node, enum trouble_kind kind);
 
 /* The texts are cut to size, and characters that a terminal obeys become question marks. */
 struct trouble trouble_of(enum trouble_kind kind, int32_t peer, struct slice where,
