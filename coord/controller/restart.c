@@ -19,6 +19,7 @@
 struct restart {
     const struct image *img;
     const struct reach *reach;
+    const struct trouble_list *troubles;
     int32_t node_id;
     struct buffer *out;
     int in_the_way, pausing;
@@ -123,13 +124,23 @@ static bool links_check(const struct restart *r)
     return broken == 0;
 }
 
+/* Why the vote of a node that runs cannot be relied on, or NULL. */
+static const char *vote_doubt(const struct restart *r, int32_t id)
+{
+    if (broker_is_stuck(r->img, id)) /* the disk with its metadata may be the one that hangs */
+        return "is demoted";
+    if (trouble_list_has(r->troubles, id, TROUBLE_METADATA_LOG))
+        return "cannot store the metadata log";
+    return NULL;
+}
+
 /* A standby that will get a vote if one is free, or NULL. */
 static const struct quorum_member *next_voter(const struct restart *r,
                                               const struct quorum_member *members, int count)
 {
     FOR_EACH (m, members, count)
         if (!m->voter && remains(r, m->node_id) && !drain_is_wanted(r->img, m->node_id) &&
-            !broker_is_stuck(r->img, m->node_id))
+            vote_doubt(r, m->node_id) == NULL)
             return m;
     return NULL;
 }
@@ -143,8 +154,7 @@ static bool quorum_check(struct restart *r, const struct quorum_member *members,
     FOR_EACH (m, members, count) {
         voters += m->voter;
         votes = votes || (m->voter && m->node_id == r->node_id);
-        /* The disk with its metadata may be the one that hangs. */
-        others += m->voter && remains(r, m->node_id) && !broker_is_stuck(r->img, m->node_id);
+        others += m->voter && remains(r, m->node_id) && vote_doubt(r, m->node_id) == NULL;
     }
     const struct quorum_member *next = next_voter(r, members, count);
     if (votes && voters < MIN(voters_wanted(r->img), 3) && next != NULL) {
@@ -160,10 +170,12 @@ static bool quorum_check(struct restart *r, const struct quorum_member *members,
         return true;
     buffer_printf(r->out, "wait      quorum: %d other voter%s up, %d needed\n", others,
                   others == 1 ? " is" : "s are", needed);
-    FOR_EACH (m, members, count)
-        if (m->voter && remains(r, m->node_id) && broker_is_stuck(r->img, m->node_id))
-            buffer_printf(r->out, "          node %d runs, but is demoted and does not count\n",
-                          m->node_id);
+    FOR_EACH (m, members, count) {
+        const char *doubt = vote_doubt(r, m->node_id);
+        if (m->voter && remains(r, m->node_id) && doubt != NULL)
+            buffer_printf(r->out, "          node %d runs, but %s and does not count\n", m->node_id,
+                          doubt);
+    }
     return false;
 }
 
@@ -177,7 +189,8 @@ static bool is_member(const struct quorum_member *members, int count, int32_t no
 
 bool restart_check(const struct restart_facts *f, int32_t node_id, struct buffer *out)
 {
-    struct restart r = {.img = f->img, .reach = f->reach, .node_id = node_id, .out = out};
+    struct restart r = {
+        .img = f->img, .reach = f->reach, .troubles = f->troubles, .node_id = node_id, .out = out};
     if (image_find_broker(f->img, node_id) == NULL &&
         !is_member(f->members, f->members_count, node_id)) {
         buffer_printf(out, "wait      there is no node %d\n", node_id);

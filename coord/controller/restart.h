@@ -6,13 +6,15 @@
 #include "coord/controller/reach.h"
 #include "coord/quorum/quorum.h"
 #include "proto/base/buffer.h"
+#include "proto/base/troubles.h"
 
 struct restart_facts {
     const struct image *img;
     const struct quorum_status *status;
     const struct quorum_member *members;
     int members_count;
-    const struct reach *reach; /* among the other nodes */
+    const struct reach *reach;           /* among the other nodes */
+    const struct trouble_list *troubles; /* of all nodes */
 };
 
 /* Returns true if no partition loses more replicas in sync than it can spare, the quorum keeps its

@@ -43,16 +43,17 @@ const struct voters_member *voters_candidate(const struct voters_member *members
     return best;
 }
 
-/* The voter that loses its vote first: one that is being drained, then one that is silent, then the
- * one with the highest node id. The leader loses it only when it is being drained. */
+/* The voter that loses its vote first: one that is being drained, then one that is silent or stuck,
+ * then a broker, then the one with the highest node id, unless that is the leader. */
 static const struct voters_member *dispensable(const struct voters_member *members, int count)
 {
     const struct voters_member *worst = NULL;
     int worst_rank = -1;
     FOR_EACH (m, members, count) {
-        if (!m->voter || (m->leader && !m->leaving))
+        if (!m->voter)
             continue;
-        int rank = 2 * m->leaving + !voters_is_alive(m);
+        int rank =
+            8 * m->leaving + 4 * (m->stuck || !voters_is_alive(m)) + 2 * m->broker + !m->leader;
         if (rank > worst_rank || (rank == worst_rank && m->node_id > worst->node_id)) {
             worst = m;
             worst_rank = rank;
@@ -67,7 +68,7 @@ static struct voters_change demote(const struct voters_member *members, int coun
     if (!m->leader)
         return (struct voters_change){VOTERS_DEMOTE, m, reason};
     FOR_EACH (other, members, count) {
-        bool fit = m->leaving ? !other->stuck : !other->sick;
+        bool fit = !other->stuck && (m->leaving || !other->sick);
         if (other->voter && !other->leader && !other->leaving && fit && voters_is_alive(other))
             return (struct voters_change){VOTERS_HAND_OVER, other, reason};
     }

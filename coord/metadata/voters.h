@@ -32,7 +32,7 @@ struct voters_member {
     bool broker;   /* it is registered as one */
     bool founder;  /* it formed the cluster together with others */
     bool sick;     /* its broker is demoted (../image/demotion.h) */
-    bool stuck;    /* so badly that it may not be able to store the log */
+    bool stuck;    /* it may not be able to store the log */
     bool inactive; /* its broker is fenced, or is stopping */
     int64_t silent_ms;
     int32_t majority_us; /* its round trip to a majority (nearness.h); 0: not known */

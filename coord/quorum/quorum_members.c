@@ -13,6 +13,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/mutant_world.h"
+#include "proto/base/troubles.h"
 #include "proto/text/address.h"
 
 #define WANTED_TIMEOUT_MS 5000
@@ -184,6 +185,7 @@ static bool forgetful_remove(struct quorum *q)
 /* --- Votes --- */
 
 static struct voters_member member_of(const struct quorum *q, const struct image *img,
+                                      const struct trouble_list *troubles,
                                       const struct raft_server *s, int64_t now_ms)
 {
     int32_t node_id = raft_id_node(s->id);
@@ -201,7 +203,9 @@ static struct voters_member member_of(const struct quorum *q, const struct image
                                   .leader = s->id == q->marker.raft_id,
                                   .leaving = drained,
                                   .sick = broker_is_demoted(img, node_id),
-                                  .stuck = broker_is_stuck(img, node_id),
+                                  .stuck =
+                                      broker_is_stuck(img, node_id) ||
+                                      trouble_list_has(troubles, node_id, TROUBLE_METADATA_LOG),
                                   .inactive = b != NULL && (b->fenced || b->shutting_down),
                                   .majority_us = places_majority_us(q, s->id),
                                   .gone = drained && b == NULL,
@@ -302,9 +306,12 @@ void members_turn(struct quorum *q)
     struct image *img = image_cell_get(q->cell);
     int wanted = voters_wanted(img);
     VEC(struct voters_member) members = {0};
+    struct trouble_list troubles = {0};
+    troubles_list_all(q->options.troubles, &troubles);
     int64_t now_ms = clock_monotonic_ms();
     FOR_EACH (s, q->raft.configuration.servers, (int)q->raft.configuration.n)
-        vec_push(&members, member_of(q, img, s, now_ms));
+        vec_push(&members, member_of(q, img, &troubles, s, now_ms));
+    vec_deinit(&troubles.all);
     int grown = voters_grown(members.items, (int)members.count, wanted);
     if (wanted == 0) {
         wanted_submit(q, wanted_at_first(q));

@@ -59,11 +59,14 @@ static void text_fill(struct request *req, const struct verdict *verdict, const 
     struct quorum_status status;
     struct buffer text = {0};
     quorum_status(req->node->quorum, &status);
-    struct restart_facts facts = {img, &status, members, count, reach};
+    struct trouble_list troubles = {0};
+    troubles_list_all(req->node->self.troubles, &troubles);
+    struct restart_facts facts = {img, &status, members, count, reach, &troubles};
     out->well = reach == NULL ? report_write(req->image, verdict, members, count, &text)
                               : restart_check(&facts, in->restart_of, &text);
     out->text = arena_copy(&req->arena, buffer_slice(&text));
     buffer_deinit(&text);
+    vec_deinit(&troubles.all);
     image_unref(img);
 }
 

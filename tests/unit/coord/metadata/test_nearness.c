@@ -128,7 +128,7 @@ TEST(handover_that_failed_is_repeated_only_after_a_rest)
 
 TEST(voter_is_watched_only_while_it_is_fit)
 {
-    for (int flaw = 0; flaw < 5; flaw++) {
+    for (int flaw = 0; flaw < 6; flaw++) {
         struct three t = three_of(FAR_US, NEAR_US, FAR_US);
         struct voters_member fit = t.m[1];
         t.m[1].voter = flaw != 0;
@@ -136,6 +136,7 @@ TEST(voter_is_watched_only_while_it_is_fit)
         t.m[1].sick = flaw == 2;
         t.m[1].inactive = flaw == 3;
         t.m[1].silent_ms = flaw == 4 ? 2000 : 0;
+        t.m[1].stuck = flaw == 5;
         assert_int_equal(look_for(&t, LONG_MS), -1);
         t.m[1] = fit;
         assert_int_equal(look_for(&t, NEARNESS_WATCH_MS), -1);

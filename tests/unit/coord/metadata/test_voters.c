@@ -53,6 +53,20 @@ TEST(spare_controller_gets_a_vote_before_a_broker)
     expect(next(m, 4, 3), VOTERS_PROMOTE, 4);
 }
 
+TEST(broker_loses_its_vote_before_a_controller_that_works)
+{
+    struct voters_member m[] = {voter(1), voter(2), voter(4), voter(7)};
+    m[2].leader = m[2].broker = m[1].stuck = true;
+    expect(next(m, 4, 3), VOTERS_DEMOTE, 2);
+    m[1].stuck = false;
+    expect(next(m, 4, 3), VOTERS_HAND_OVER, 1);
+    m[2].leader = false;
+    m[0].leader = true;
+    expect(next(m, 4, 3), VOTERS_DEMOTE, 4);
+    m[2].voter = false;
+    expect(next(m, 4, 3), VOTERS_SETTLED, -1);
+}
+
 TEST(dead_voter_keeps_its_vote_where_nobody_can_take_it)
 {
     struct voters_member m[] = {voter(1), voter(2), voter(3), standby(4)};
