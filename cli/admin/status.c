@@ -9,7 +9,7 @@
 
 struct status_broker {
     int32_t id;
-    struct slice address; /* null: it has replicas, but the cluster does not list it as up */
+    struct slice address; /* null: the cluster does not list it as up */
     int64_t replicas, leaders;
 };
 
@@ -142,29 +142,36 @@ static int causes_ask(struct cluster *c, struct cluster_status_response *out)
 int run_cluster_status(struct cluster *c, const struct args *a)
 {
     struct describe_cluster_request in;
-    struct describe_cluster_response up;
+    struct describe_cluster_response all;
     struct metadata_response m;
     struct overview o = {0};
     if (arg(a, "full") != NULL)
         return run_cluster_report(c, a);
     describe_cluster_request_init(&in);
     int status = cluster_metadata(c, NULL, -1, &m);
-    if (status == STATUS_DONE)
-        status = cluster_ask(c, NULL, API_DESCRIBE_CLUSTER, 0, &in, &up);
+    if (status != STATUS_DONE)
+        return status;
+    in.include_fenced_brokers = channel_version(c->first, API_DESCRIBE_CLUSTER, 2) == 2;
+    status = cluster_ask(c, NULL, API_DESCRIBE_CLUSTER, 2, &in, &all);
     if (status == STATUS_DONE)
         status = causes_ask(c, &o.told);
     if (status != STATUS_DONE)
         return status;
-    if (up.error_code != ERR_NONE)
-        return say_refused(up.error_code, up.error_message, "the cluster");
-    FOR_EACH (b, up.brokers, up.brokers_count)
+    if (all.error_code != ERR_NONE)
+        return say_refused(all.error_code, all.error_message, "the cluster");
+    int down = 0;
+    FOR_EACH (b, all.brokers, all.brokers_count) {
+        down += b->is_fenced;
         broker_get(&o, b->broker_id)->address =
-            arena_printf(&c->arena, SLICE_FMT ":%d", SLICE_ARG(b->host), b->port);
+            b->is_fenced ? SLICE_NULL
+                         : arena_printf(&c->arena, SLICE_FMT ":%d", SLICE_ARG(b->host), b->port);
+    }
     FOR_EACH (topic, m.topics, m.topics_count)
         partitions_count(&o, topic);
     o.verdict = doctor_verdict(&o.told, &m);
     (c->json ? overview_json : overview_print)(&o, &m);
     vec_deinit(&o.brokers);
-    bool well = verdict_is_current(&o.verdict) && o.offline + o.behind + o.told.causes_count == 0;
+    bool well =
+        verdict_is_current(&o.verdict) && down + o.offline + o.behind + o.told.causes_count == 0;
     return well ? STATUS_DONE : STATUS_REFUSED;
 }

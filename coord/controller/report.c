@@ -30,7 +30,9 @@ static const char *member_remark(const struct report *r, int32_t id, bool *here)
     *here = (only || image_broker_here(r->img, id)) && doubt == NULL;
     if (!only && !image_broker_here(r->img, id))
         return "down";
-    return doubt != NULL ? doubt : only ? "no broker" : NULL;
+    if (doubt != NULL || !only)
+        return doubt;
+    return drain_is_wanted(r->img, id) ? "no broker, being drained" : "no broker";
 }
 
 static bool report_quorum(const struct report *r, const struct quorum_member *members, int count)
@@ -137,6 +139,8 @@ bool report_write(const struct image *img, const struct verdict *verdict,
         buffer_printf(out, "problem   %s\n          %s.\n", verdict->text, verdict->advice);
     buffer_printf(out, "cluster   " SLICE_FMT "\n", SLICE_ARG(img->cluster_id));
     bool well = report_quorum(&r, members, members_count);
+    FOR_EACH (b, img->brokers, img->brokers_count)
+        well = well && !(*b)->fenced;
     report_brokers(&r);
     report_balance(&r);
     FOR_EACH (topic, img->topics, img->topics_count) {

@@ -105,9 +105,9 @@ HANDLER(drain_broker)
     out->partitions_left = img != NULL ? drain_left(img, in->broker_id) : 0;
     /* A broker may be unregistered and still have replicas, because Kafka's tool allows that. */
     bool known = registered || out->partitions_left > 0;
+    out->votes = votes(req->node, in->broker_id);
     /* A node that only votes has nothing else to give away. */
-    known |= img != NULL && node_only_votes(img, in->broker_id) &&
-             (!wanted || votes(req->node, in->broker_id));
+    known |= img != NULL && node_only_votes(img, in->broker_id) && (!wanted || out->votes);
     if (img == NULL)
         err = ERR_NOT_CONTROLLER;
     else if (!known && !wanted)
@@ -119,7 +119,6 @@ HANDLER(drain_broker)
         setting_submit(req, in->broker_id, !in->cancel, out);
         return;
     }
-    out->votes = votes(req->node, in->broker_id);
     if (err == ERR_NONE && wanted && registered && out->partitions_left == 0 && !out->votes) {
         unregister_submit(req, in->broker_id, out);
         return;

@@ -4,6 +4,7 @@
 #include <ctype.h>
 
 #include "coord/controller/balance.h"
+#include "coord/controller/report.h"
 #include "coord/image/demotion.h"
 #include "proto/base/ids.h"
 
@@ -77,10 +78,12 @@ enum error_code why_broker(struct why *w, int32_t id)
 {
     const struct image_broker *b = image_find_broker(w->img, id);
     struct counts s = counts_of(w->img, id);
-    if (b == NULL && s.replicas == 0 && w->events_count == 0 && !w->votes)
-        return ERR_BROKER_ID_NOT_REGISTERED;
     if (b == NULL && s.replicas == 0 && w->votes)
         why_say(w, WHY_FACT, "Node %d is a voter of the quorum, but not a broker.", id);
+    else if (node_only_votes(w->img, id) && s.replicas == 0)
+        why_say(w, WHY_FACT, "Node %d is not a broker, and has no vote.", id);
+    else if (b == NULL && s.replicas == 0 && w->events_count == 0)
+        return ERR_BROKER_ID_NOT_REGISTERED;
     else if (b == NULL || b->fenced || b->shutting_down || verdict_doubt(w->verdict, id) != NULL)
         away_tell(w, b, id, &s);
     else
@@ -138,7 +141,7 @@ enum error_code why_drain(struct why *w, int32_t id)
     bool registered = image_find_broker(w->img, id) != NULL, wanted = drain_is_wanted(w->img, id);
     int32_t left = drain_left(w->img, id);
     char reason[200];
-    if (!registered && !wanted && left == 0)
+    if (!registered && !wanted && left == 0 && !node_only_votes(w->img, id))
         return ERR_BROKER_ID_NOT_REGISTERED;
     if (!wanted) {
         why_say(w, WHY_FACT, "Broker %d is not being drained. It has %s.", id,
@@ -147,7 +150,7 @@ enum error_code why_drain(struct why *w, int32_t id)
             why_say(w, WHY_FACT, "A drain would be refused. %s.", reason);
     } else if (left > 0) {
         moves_tell(w, id, left);
-    } else if (!registered) {
+    } else if (!registered && !w->votes) {
         why_say(w, WHY_FACT, "Broker %d is drained and unregistered. It may be stopped.", id);
     } else {
         why_say(w, WHY_FACT, "Broker %d has no replicas left. %s", id,
