@@ -33,6 +33,7 @@ class Known(NamedTuple):
     out_of_sync: set[int]  # harmed nodes that run, and have lost their place in an ISR
     promise: Promise
     has_spare_replica: bool = True  # beyond min.insync.replicas
+    crowded: frozenset[str] = frozenset()  # these topics were seen with too few racks
 
 
 class Said(NamedTuple):
@@ -41,10 +42,13 @@ class Said(NamedTuple):
     commands: Mapping[str, tuple[int | None, str]]  # the exit status and the output
 
 
-def promise_of(plan: Plan, kind: str, strength: float = 0, nodes: tuple[int, ...] = ()) -> Promise:
+def promise_of(plan: Plan, kind: str, strength: float = 0, only_votes: bool = False) -> Promise:
     """From docs/recovery.md, and "Probes" in docs/console.md. `strength` is the milliseconds of a
-    slow sync, the share of lost packets, or 1 if a node runs on with a lasting disk error."""
-    if set(nodes) & set(plan.controllers) and kind not in (*PLAIN, "deaf", "far", "thin"):
+    slow sync, the share of lost packets, 1 if a node runs on with a lasting disk error, or 1 if
+    the disk that hangs has the metadata."""
+    if only_votes and kind in ("hang", "freeze") and strength:
+        return Promise(COMMANDS)
+    if only_votes and kind not in (*PLAIN, "deaf", "far", "thin"):
         return Promise()  # a node that only votes is never demoted, nor asked for its time
     usual_sync_ms = 1.5 * HARDWARE[plan.hardware].sync_ms  # with the most jitter
     return {
@@ -71,6 +75,8 @@ def _named(problem: str) -> set[int]:
 
 def _may_follow(known: Known, problem: str) -> bool:
     """The problems that name no node. The members of groups freeze now and then."""
+    if problem.startswith("replicas of a partition share a rack"):
+        return set(problem.split(": ")[1].split(" and ")[0].split(", ")) <= known.crowded
     return problem.startswith(("0 offline, ", "groups that are stuck in a rebalance")) or (
         problem.startswith("acks=all is refused") and not known.has_spare_replica)
 

@@ -12,10 +12,13 @@ def _settle(node: Node) -> None:
 
 
 def wipe(node: Node) -> str:
-    for folder in node.folders:
-        shutil.rmtree(folder / "logs")
+    """Replaces all its disks with empty ones, or one of them."""
+    lost = node.rng.choice([node.folders, *([folder] for folder in node.folders)])
+    for folder in lost:
+        if (folder / "logs").exists():  # a node that only votes may not use it
+            shutil.rmtree(folder / "logs")
     _settle(node)
-    return f"node {node.id} has lost its disks"
+    return f"node {node.id} has lost {', '.join(map(str, lost))}"
 
 
 def rot(node: Node) -> str:

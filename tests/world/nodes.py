@@ -14,7 +14,7 @@ import model
 import power
 from clients import NODE_SETTINGS
 from model import MODEL, ROOT, SECOND, Process
-from plan import MILD, Plan
+from plan import MILD, Plan, draw_tuning
 from story import Story
 
 BROKER_PORT, QUORUM_PORT, HTTP_PORT = 9092, 10092, 8080
@@ -74,23 +74,34 @@ class Node:
     """It runs unless somebody holds it down."""
 
     def __init__(self, number: int, plan: Plan, programs: Programs, story: Story,
-                 place: Place) -> None:
+                 place: Place, only_votes: bool) -> None:
         self.id, self.plan, self.programs, self.story = number, plan, programs, story
-        self.place, self.at = place, place.host(number)
+        self.place, self.at, self.only_votes = place, place.host(number), only_votes
         is_old = plan.released and number <= plan.nodes
         self.program = programs.released if is_old else programs.today
         self.host, self.log = MODEL.hosts[self.at], ROOT / f"{self.at}.log"
         self.file = ROOT / f"{self.at}.properties"
         self.folders = [model.disk_folder(self.at, disk) for disk in range(plan.disks)]
+        self.log_dirs = [str(folder / "logs") for folder in self.folders[plan.has_metadata_disk:]]
         self.rng = random.Random(f"{plan.seed} node {self.at}")
         self.process: Process | None = None
         self.holds, self.started_at = 1, 0.0
         self.is_paused = self.is_stopping = False
         for folder in self.folders:
             folder.mkdir(parents=True)
-        self.file.write_text(
-            "".join(f"{name}={value}\n" for name, value in self._settings().items()))
+        self._configure({})
         self.host.is_off = True
+
+    def _configure(self, changes: dict[str, object]) -> None:
+        self.file.write_text(
+            "".join(f"{name}={value}\n" for name, value in (self._settings() | changes).items()))
+
+    def _retune(self) -> None:
+        """A node without metadata puts it on the disk that is listed first."""
+        changes = draw_tuning(self.rng)
+        if (self.folders[0] / "logs/quorum/quorum.properties").exists():
+            changes["log.dirs"] = ",".join(self.rng.sample(self.log_dirs, len(self.log_dirs)))
+        self._configure(changes)
 
     def _settings(self) -> dict[str, object]:
         address = self.place.address
@@ -101,13 +112,16 @@ class Node:
                    {"controller.quorum.bootstrap.servers":
                     ",".join(f"{address(n)}:{QUORUM_PORT}" for n in voters)})
         listeners = [f"PLAINTEXT://{own}:{BROKER_PORT}", f"CONTROLLER://{own}:{QUORUM_PORT}"]
-        only_votes = self.id in self.plan.controllers
+        layout = {"log.dirs": ",".join(self.log_dirs)}
         if self.plan.controllers:
-            finding["process.roles"] = "controller" if only_votes else "broker"
+            layout["process.roles"] = "controller" if self.only_votes else "broker"
+        if self.plan.has_metadata_disk:
+            layout["metadata.log.dir"] = str(self.folders[0] / "logs")
+        if self.plan.racks:
+            layout["broker.rack"] = f"rack{self.plan.rack_of(self.id)}"
         return {"node.id": self.id, **finding, **NODE_SETTINGS, **self.plan.settings,
-                "listeners": ",".join(listeners[only_votes:]),
-                "http.listener": f"http://{own}:{HTTP_PORT}",
-                "log.dirs": ",".join(str(folder / "logs") for folder in self.folders)}
+                "listeners": ",".join(listeners[self.only_votes:]),
+                "http.listener": f"http://{own}:{HTTP_PORT}", **layout}
 
     def release(self) -> None:
         self.holds -= 1
@@ -116,6 +130,8 @@ class Node:
     def _start(self) -> None:
         if self.holds or self.process:
             return
+        if self.plan.is_retuned:
+            self._retune()
         if self.host.is_off:
             self.host.is_off = False
             self.host.monotonic_ahead_ns = self.rng.randrange(5, 10**5) * SECOND - MODEL.now_ns
@@ -200,19 +216,23 @@ class Cluster:
         self.plan, self.programs, self.story, self.place = plan, programs, story, place
         self.nodes: dict[int, Node] = {}
         self.members: list[int] = []  # the brokers
+        self.controllers: list[int] = []  # the nodes that only vote
 
-    def add(self, starts: bool = True) -> Node:
+    def add(self, starts: bool = True, only_votes: bool = False) -> Node:
         """A node that does not start is held down, until its `release`."""
         number = len(self.nodes) + 1
-        node = self.nodes[number] = Node(number, self.plan, self.programs, self.story, self.place)
-        if number not in self.plan.controllers:
-            self.members.append(number)
+        node = self.nodes[number] = Node(number, self.plan, self.programs, self.story, self.place,
+                                         only_votes or number in self.plan.controllers)
+        self.kin(node).append(number)
         if starts:
             node.release()
         return node
 
+    def kin(self, node: Node) -> list[int]:
+        return self.controllers if node.only_votes else self.members
+
     def everybody(self) -> list[int]:
-        return [*self.plan.controllers, *self.members]
+        return [*self.controllers, *self.members]
 
     def well(self) -> list[int]:
         """Returns the members that no harm touches."""

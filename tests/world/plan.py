@@ -20,6 +20,7 @@ PASSING = (*DOWN, "pause", *DISKS, *LINKS, *MILD)
 HARMS = (*PASSING, *DAMAGE)
 PLAIN = (*DOWN, "pause", "isolate")
 TASKS = ("restart", "elect", "move", "move-disk", "add", "drain", "replace", "burst")
+RARE_TASKS = ("voters", "replicas")
 UPGRADES = ("upgrade-some", "upgrade")
 
 SETTINGS: dict[str, tuple[object, ...]] = {  # the first value is the usual one
@@ -60,8 +61,21 @@ RARE_SETTINGS: dict[str, tuple[object, ...]] = {  # these take paths that the de
     "replica.fetch.response.max.bytes": (64 << 10,),
     "replica.fetch.wait.max.ms": (50, 5000),
     "replica.lag.time.max.ms": (10_000,),
+    "client.memory.max.bytes": (16 << 20,),
+    "controller.quorum.snapshot.entries": (16,),
+    "events.max.rows": (100,),
+    "log.fill.after.flushes": (0,),
+    "log.index.interval.bytes": (0,),
+    "log.journal.after.flushes": (0,),
+    "log.roll.jitter.ms": (2000,),
+    "max.request.partition.size.limit": (2,),
+    "num.flush.threads": (1,),
+    "replica.move.bytes.per.second": (0,),
 }
-RARE = 0.1  # the chance of each of those, of Kafka's times, and of nodes that only vote
+RARE = 0.1  # the chance of each of those, and of each other departure from the usual cluster
+IMPATIENCE = {  # by default these remedies wait for minutes, which no harm lasts
+    "controller.quorum.auto.replace.ms": (1000, 3000), "auto.balance.rebuild.after.seconds": (1, 3),
+    "auto.balance.check.interval.seconds": (1, 5)}
 KAFKAS_TIMES = {"broker.session.timeout.ms": 9000, "broker.heartbeat.interval.ms": 2000,
                 "controller.quorum.election.timeout.ms": 1000}
 KAFKAS_STRETCH = 4  # with those, the steps of an act take so many times as long
@@ -104,6 +118,9 @@ class Plan:
     clients: ClientPlan
     acts: tuple[Act, ...]
     controllers: tuple[int, ...] = ()  # these nodes only vote, and then no other does
+    has_metadata_disk: bool = False  # the first disk has the metadata and no records
+    racks: int = 0
+    is_retuned: bool = False  # each start of a node has other settings
 
     @property
     def has_write_caching(self) -> bool:
@@ -124,6 +141,9 @@ class Plan:
         added = sum({"add": 1, "drain": 1, "replace": 3}.get(step.kind, 0)
                     for act in self.acts for step in act.steps)
         return self.nodes + max(added, 4)
+
+    def rack_of(self, node: int) -> int:
+        return node % (self.racks or 1)
 
     def numbers(self) -> list[int]:
         return [step.number for act in self.acts for step in act.steps]
@@ -256,6 +276,20 @@ def draw_rare(rng: random.Random) -> dict[str, object]:
             if rng.random() < RARE}
 
 
+def draw_tuning(rng: random.Random) -> dict[str, object]:
+    """Leaves out the settings that the rules depend on."""
+    drawn = {name: rng.choice(values) for name, values in SETTINGS.items()} | draw_rare(rng)
+    return {name: value for name, value in drawn.items() if name not in KAFKAS_TIMES}
+
+
+def _with_rare_task(rng: random.Random, act: Act, number: int) -> Act:
+    if act.name == "lone" or any(step.kind in TASKS for step in act.steps):
+        return act
+    at_s = max(0, rng.choice(act.steps).at_s + rng.uniform(-0.5, 1))
+    task = Drawing(rng, ()).step(rng.choice(RARE_TASKS), 0, at_s)._replace(number=number)
+    return act._replace(steps=tuple(sorted((*act.steps, task), key=lambda step: step.at_s)))
+
+
 def draw(seed: int) -> Plan:
     plan, rng = draw_usual(seed), random.Random(f"{seed} rare")
     if plan.released:  # it cannot be mended
@@ -266,6 +300,18 @@ def draw(seed: int) -> Plan:
                        acts=tuple(map(_stretched, plan.acts)))
     if rng.random() < RARE:
         plan = replace(plan, nodes=6, voters=3, controllers=(1, 2, 3))
+    if rng.random() < RARE:
+        plan = replace(plan, has_metadata_disk=True, disks=max(plan.disks, 2))
+    if rng.random() < RARE:
+        plan = replace(plan, racks=rng.choice([2, 3]))
+    if rng.random() < RARE:
+        plan = replace(plan, nodes=max(plan.nodes, 4), settings=plan.settings | {
+            name: rng.choice(values) for name, values in IMPATIENCE.items()})
+    if rng.random() < RARE:
+        plan = replace(plan, is_retuned=True)
+    if rng.random() < 2 * RARE:
+        plan = replace(plan, acts=tuple(_with_rare_task(rng, act, max(plan.numbers()) + place)
+                                        for place, act in enumerate(plan.acts, 1)))
     return plan
 
 

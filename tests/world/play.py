@@ -44,19 +44,27 @@ class Play:
         self.operator = Operator(self.cluster, self.harms, self.watch, self.clients)
 
     def run(self) -> None:
+        if not self.begin():
+            return
+        is_whole = self.await_whole(FORMED_S)
+        for act in self.plan.acts:
+            if is_whole and not self.story.findings:
+                self._play(act)
+                is_whole = self.await_whole()
+        self.finish(is_whole)
+
+    def begin(self) -> bool:
         for _ in range(self.plan.nodes):
             self.cluster.add()
-        if not self._await_whole(FORMED_S):
-            return
+        if not self.await_whole(FORMED_S):
+            return False
         self.clients.create()
         self.clients.start()
         in_thread(self.story, self.watch.follow)
         time.sleep(WARM_UP_S)
-        is_whole = self._await_whole(FORMED_S)
-        for act in self.plan.acts:
-            if is_whole and not self.story.findings:
-                self._play(act)
-                is_whole = self._await_whole(WHOLE_S)
+        return True
+
+    def finish(self, is_whole: bool) -> None:
         self.story.tell("the clients end")
         findings = list(judge.stalls(self.plan, self.story, self.clients.writes, time.monotonic()))
         findings += self.clients.finish(
@@ -72,7 +80,7 @@ class Play:
     def nodes(self) -> list[Node]:
         return list(self.cluster.nodes.values())
 
-    def _await_whole(self, limit_s: float) -> bool:
+    def await_whole(self, limit_s: float = WHOLE_S) -> bool:
         # TCP repeats a lost packet after a pause, so a link is silent for longer than its harm.
         time.sleep(max([0, *(harm.ended_at + judge.NOTICED_S - time.monotonic()
                              for harm in self.story.harms if harm.kind in LINKS)]))

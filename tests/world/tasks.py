@@ -3,13 +3,14 @@ import json
 import random
 import re
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from clients import Clients
 from harms import Harms
 from model import ROOT
 from nodes import IDS, Cluster, Node, Outcome
 from plan import MILD
+from truth import probe
 from watch import Watch, until
 
 WORK_S = 60  # for one command, after the last harm that may hold it up
@@ -31,8 +32,9 @@ class Operator:
         work = {"restart": self.restart, "elect": self.elect, "move": self.move,
                 "move-disk": self.move_disk, "add": self.add, "drain": self.drain,
                 "replace": self.replace, "burst": self.burst, "upgrade": self.upgrade,
-                "upgrade-some": self.upgrade_some}[kind]
-        if node.id in self.plan.controllers and kind != "restart":
+                "upgrade-some": self.upgrade_some, "voters": self.voters,
+                "replicas": self.replicas}[kind]
+        if node.only_votes and kind not in ("restart", "drain"):
             node = self.cluster.nodes[self.rng.choice(self.cluster.members)]
         try:
             work(node)
@@ -79,7 +81,7 @@ class Operator:
         """First another node becomes the preferred leader, so that there is something to do."""
         topic, index = self._partition()
         replicas = self.watch.latest.partitions[topic, index].replicas[::-1]
-        self._move(topic, index, replicas[:self.plan.clients.replicas])
+        self._move(topic, index, self._spread(replicas, self.plan.clients.replicas))
         began_at = time.monotonic()
         self.command("leader", "elect", "--yes",
                      is_right_refusal=lambda text: self._names_only_unfit_leaders(text, began_at))
@@ -106,6 +108,15 @@ class Operator:
         return topic, self.rng.choice([index for name, index in self.watch.latest.partitions
                                        if name == topic])
 
+    def _spread(self, nodes: Sequence[int], count: int) -> tuple[int, ...]:
+        """The racks take turns, as `doctor` asks."""
+        racks = [self.plan.rack_of(node) for node in nodes]
+        places = sorted(range(len(nodes)), key=lambda at: racks[:at].count(racks[at]))
+        return tuple(nodes[at] for at in places[:count])
+
+    def _some_brokers(self, count: int) -> tuple[int, ...]:
+        return self._spread(self.rng.sample(self.cluster.members, len(self.cluster.members)), count)
+
     def _move(self, topic: str, index: int, to: tuple[int, ...]) -> None:
         # The last release may still show the replicas of a move that has just ended.
         is_mixed = any(node.program != self.cluster.programs.today
@@ -121,13 +132,12 @@ class Operator:
 
     def move(self, node: Node) -> None:
         for _ in range(3):
-            to = self.rng.sample(self.cluster.members, self.plan.clients.replicas)
-            self._move(*self._partition(), tuple(to))
+            self._move(*self._partition(), self._some_brokers(self.plan.clients.replicas))
 
     def move_disk(self, node: Node) -> None:
         moves = [{"topic": topic, "partition": index, "replicas": state.replicas,
-                  "log_dirs": [str(self.rng.choice(node.folders) / "logs") if n == node.id
-                               else "any" for n in state.replicas]}
+                  "log_dirs": [self.rng.choice(node.log_dirs) if n == node.id else "any"
+                               for n in state.replicas]}
                  for (topic, index), state in self.watch.latest.partitions.items()
                  if topic in self.clients.topics and node.id in state.replicas
                  and len(state.replicas) == self.plan.clients.replicas]
@@ -138,18 +148,23 @@ class Operator:
     def add(self, node: Node) -> None:
         if len(self.cluster.nodes) == len(IDS):
             return
-        added = self.cluster.add()
+        added = self.cluster.add(only_votes=node.only_votes)
         self.story.tell(f"node {added.id} is added")
-        if not until(lambda: added.id in self.watch.latest.brokers, 2 * WORK_S):
+        if not until(lambda: self._has_joined(added), 2 * WORK_S):
             self.story.find("work", f"node {added.id} did not join: {added.last_words()}")
             raise GaveUp()
 
+    def _has_joined(self, node: Node) -> bool:
+        if node.only_votes:
+            return probe(self.cluster.place.address(node.id), "readyz") == 200
+        return node.id in self.watch.latest.brokers
+
     def drain(self, node: Node) -> None:
-        if len(self.cluster.members) <= self.plan.voters:
+        if len(self.cluster.kin(node)) <= self.plan.voters:
             self.add(node)
         self.story.regrouped_at = min(self.story.regrouped_at, time.monotonic())
         self.command("cluster", "drain", node.id)
-        self.cluster.members.remove(node.id)
+        self.cluster.kin(node).remove(node.id)
         node.stop()
 
     def replace(self, node: Node) -> None:
@@ -157,6 +172,20 @@ class Operator:
         for _ in range(min(len(self.cluster.members), 3)):
             self.add(node)
         self.drain(node)
+
+    def voters(self, node: Node) -> None:
+        """Raises their number to five, and lowers it again."""
+        self.story.regrouped_at = min(self.story.regrouped_at, time.monotonic())
+        for count in 5, self.plan.voters:
+            self.command("cluster", "voters", count)
+            time.sleep(2 * self.rng.random())
+
+    def replicas(self, node: Node) -> None:
+        """Gives a partition a replica on each broker, and then as many as before."""
+        name, members = "{}:{}".format(*self._partition()), self.cluster.members
+        for count in len(members), self.plan.clients.replicas:
+            self.command("move", "start", name, "--replicas", count, "--yes", "--wait",
+                         "--to", ",".join(map(str, self._some_brokers(count))))
 
     def burst(self, node: Node) -> None:
         self.story.tell(f"{BURST_BYTES >> 20} MiB are written")

@@ -36,6 +36,14 @@ def _has_lasting_error(node: Node, harm: Harm) -> bool:
         for line in node.log_since_start().splitlines())
 
 
+def _crowded(cluster: Cluster) -> frozenset[str]:
+    """A topic that is created while a rack is down has no replica there."""
+    plan = cluster.plan
+    return frozenset(
+        topic for (topic, _), placements in cluster.story.placements.items() for it in placements
+        if len(set(map(plan.rack_of, it.replicas))) < min(len(it.replicas), plan.racks))
+
+
 def _look(cluster: Cluster, watch: Watch, harm: Harm, has_disk_error: bool) -> tuple[Known, Said]:
     """The commands take time. Only what was true before and after them counts as known."""
     nodes = [cluster.nodes[number] for number in cluster.everybody()]
@@ -49,11 +57,14 @@ def _look(cluster: Cluster, watch: Watch, harm: Harm, has_disk_error: bool) -> t
     running = {node.id for node in nodes
                if node.process and not node.is_paused and node.started_at <= harm.began_at}
     strength = {"slow": slow_sync_ns(harm.choice) / 1e6, "lossy": 1 / loses_one_in(harm.choice),
+                "hang": harm.other == 0, "freeze": harm.other == 0,
                 "eio": has_disk_error and harm.node in running}.get(harm.kind, 0)
     return Known(set(cluster.everybody()), set(harm.nodes()), running,
                  {node for node, _ in missing} & running,
-                 promise_of(cluster.plan, harm.kind, strength, harm.nodes()),
-                 cluster.plan.clients.replicas > cluster.plan.clients.min_isr), said
+                 promise_of(cluster.plan, harm.kind, strength,
+                            any(cluster.nodes[node].only_votes for node in harm.nodes())),
+                 cluster.plan.clients.replicas > cluster.plan.clients.min_isr,
+                 _crowded(cluster)), said
 
 
 def check_reported(cluster: Cluster, watch: Watch, harm: Harm) -> None:

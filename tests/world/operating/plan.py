@@ -3,6 +3,8 @@ import random
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
+from plan import draw_rare
+
 LENGTH = 12
 SUBJECTS = ("access", "backups", "clients", "nodes", "sites", "tier", "topics")
 
@@ -19,6 +21,7 @@ class Plan:
     steps: tuple[Step, ...]
     subjects: tuple[str, ...] = SUBJECTS
     hardware: str = "nvme"
+    rare: tuple[tuple[str, object], ...] = ()  # settings of the nodes
     released = False
 
     @property
@@ -39,7 +42,7 @@ def draw(seed):
                 rng.choice(("backups", "backups", "topics", "clients"))}
     return Plan(seed, 3 if "nodes" in subjects else rng.choice((1, 3)),
                 tuple(map(Step, range(1, LENGTH + 1))), ("always", *sorted(subjects)),
-                rng.choice(("nvme", "cloud")))
+                rng.choice(("nvme", "cloud")), tuple(draw_rare(rng).items()))
 
 
 def written(seed, size, texts):

@@ -104,6 +104,7 @@ class Site:
         settings = SETTINGS | {"remote.storage.url": f"file://{self.store}",
                                "default.replication.factor": size,
                                "min.insync.replicas": min(size, 2)}
+        settings = dict(drawn.rare) | settings
         settings |= KEY if "backups" in drawn.subjects else {}
         self.cluster = Cluster(
             dataclasses.replace(plan.draw_usual(drawn.seed), nodes=size, voters=size, disks=1,

@@ -1,4 +1,5 @@
 """The fixtures of a story. They have the names of those in tests/lib/cluster_fixtures.py."""
+import contextlib
 import os
 from pathlib import Path
 
@@ -8,6 +9,8 @@ import simulated
 from cluster_fixtures import show_logs
 from hardware import HARDWARE
 from model import MODEL
+from nodes import Programs
+from play import Play
 
 TICK_NS, PREEMPTS_ONE_IN = 100, 64
 
@@ -49,3 +52,17 @@ def settings():
 @pytest.fixture
 def cluster(make_cluster, settings):
     return make_cluster(3, **settings)
+
+
+@pytest.fixture
+def playing(request):
+    """The block is the only act of a seed with this plan."""
+    @contextlib.contextmanager
+    def act(plan):
+        binary = request.config.option.binary
+        play = Play(plan, Programs(binary, binary, {}, lambda node, pid: None))
+        assert play.begin() and play.await_whole(), play.story.findings
+        yield play
+        play.finish(play.await_whole())
+        assert not play.story.findings
+    return act

@@ -1,6 +1,10 @@
 """The cluster restores its own safety: copies of a dead broker, and racks that were set later."""
+import dataclasses
+import time
+
 from commands import doctor, verify
 from millrace_cluster import until
+from plan import draw_usual
 
 RACKS = {1: "a", 2: "a", 3: "b", 4: "b"}
 
@@ -43,3 +47,14 @@ def test_doctor_names_replicas_that_share_a_rack(make_cluster):
     cluster.create_on("together", [1, 2])
     done = doctor(cluster)
     assert done.returncode == 1 and "another rack has none: together\n" in done.stdout
+
+
+def test_a_rebuilt_broker_that_still_answers_is_shown_as_down(playing):
+    plan = dataclasses.replace(draw_usual(1), nodes=4, voters=3, released=(),
+                               settings={"auto.balance.rebuild.after.seconds": 1})
+    with playing(plan) as play, play.harms.doing("mute", play.cluster.nodes[4]):
+        time.sleep(20)
+        brief, full = (play.cluster.run("cluster", "status", *more, at=[1])
+                       for more in ([], ["--full"]))
+        assert brief.status == 1 and "4  down" in brief.text
+        assert full.status == 1 and "broker 4   down, 0 replicas" in full.text
