@@ -7,6 +7,7 @@
 
 #include "broker/core/cluster/backlogs.h"
 #include "coord/controller/report.h"
+#include "coord/image/cordon.h"
 #include "coord/image/demotion.h"
 #include "proto/base/ids.h"
 #include "proto/base/order.h"
@@ -206,9 +207,14 @@ static int nodes_up(const struct reach_survey *s, int32_t except, int32_t *out, 
     FOR_EACH (b, s->img->brokers, s->img->brokers_count)
         if (count < max && (*b)->node_id != except && image_broker_here(s->img, (*b)->node_id))
             out[count++] = (*b)->node_id;
-    FOR_EACH (id, s->status.voters, s->status.voters_count)
-        if (count < max && *id != except && node_only_votes(s->img, *id))
-            out[count++] = *id;
+    struct quorum_member *members = mem_alloc(sizeof(*members) * QUORUM_MEMBERS_MAX);
+    int members_count = quorum_members(s->q.quorum, members, QUORUM_MEMBERS_MAX);
+    FOR_EACH (m, members, members_count) {
+        bool has_left = !m->voter && drain_is_wanted(s->img, m->node_id);
+        if (count < max && m->node_id != except && node_only_votes(s->img, m->node_id) && !has_left)
+            out[count++] = m->node_id;
+    }
+    free(members);
     return count;
 }
 

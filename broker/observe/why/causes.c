@@ -101,12 +101,12 @@ void causes_add_voters(struct causes *c, const struct image *img, const struct v
         rows[i] = c->rows[i];
     c->rows = rows;
     FOR_EACH (row, facts->roll, facts->roll_count)
-        if (row->votes && row->silent && image_find_broker(img, row->node) == NULL)
+        if (row->silent && image_find_broker(img, row->node) == NULL)
             rows[c->count++] = (struct cause_row){
                 .kind = SLICE("voter"),
                 .node = facts->node,
                 .peer = row->node,
                 .age_ms = -1,
-                .text = arena_printf(arena, "node %d is a voter, and does not answer node %d",
-                                     row->node, facts->node)};
+                .text = arena_printf(arena, "node %d is a %s, and does not answer node %d",
+                                     row->node, row->votes ? "voter" : "standby", facts->node)};
 }

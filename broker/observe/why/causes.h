@@ -18,7 +18,7 @@ struct causes {
 /* Demotions come first, then the troubles of nodes themselves, then those with peers. `img` may be
  * NULL. Any thread. */
 struct causes causes_read(const struct image *img, struct troubles *t, struct arena *arena);
-/* Adds the voters that were silent in a roll call and are no brokers, since no fence shows them. */
+/* Adds the nodes that were silent in a roll call and are no brokers, since no fence shows them. */
 void causes_add_voters(struct causes *c, const struct image *img, const struct verdict_facts *facts,
                        struct arena *arena);
 

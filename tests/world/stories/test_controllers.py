@@ -34,6 +34,16 @@ def test_a_voter_that_hangs_is_named_at_once(playing, victim):
     assert sorted(play.watch.voters) == [1, 2, 3]
 
 
+def test_so_is_a_spare_controller_but_no_restart_waits_for_it(playing):
+    with playing(PLAN) as play:
+        spare = play.cluster.add(only_votes=True)
+        time.sleep(3)
+        with play.harms.doing("pause", spare):
+            for status, text in reports(play):
+                assert status == 1 and "node 7 is a standby, and does not answer" in text
+            assert play.cluster.run("cluster", "restart-check", 1, at=[4]).status == 0
+
+
 def test_doctor_checks_the_clocks_of_the_brokers(playing):
     with playing(PLAN) as play, play.harms.doing("clock", play.cluster.nodes[5], 0, 0.3):
         _, doctor = reports(play)
