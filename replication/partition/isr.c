@@ -179,8 +179,8 @@ static bool is_caught_up(const struct partition *p, const struct follower *f, in
  * it. */
 static bool is_joining(const struct partition *p, const struct follower *f, int64_t now_ms)
 {
-    return is_caught_up(p, f, now_ms) && now_ms - f->fetch_ms <= ISR_JOINING_WAIT_MS &&
-           !is_absent(p, f->node_id);
+    return is_caught_up(p, f, now_ms) && now_ms - f->caught_up_ms <= ISR_JOINING_LAG_MS &&
+           now_ms - f->fetch_ms <= ISR_JOINING_WAIT_MS && !is_absent(p, f->node_id);
 }
 
 void isr_advance_watermark(struct partition *p, int64_t now_ms, struct partition_effects *fx)

@@ -16,6 +16,9 @@
 /* A follower that is about to join the ISR holds the high watermark back, so that it can catch up.
  * It does so only if it fetched within this time. */
 #define ISR_JOINING_WAIT_MS 1000
+/* And only if it had the whole log within this time, so that no write waits longer. A
+ * record may need two fetches until it is confirmed, and the high watermark two more. */
+#define ISR_JOINING_LAG_MS (4 * ISR_JOINING_WAIT_MS)
 /* A time long ago. The present time can be subtracted from it without an overflow. */
 #define FOLLOWER_NEVER (INT64_MIN / 2)
 

@@ -734,6 +734,31 @@ LOG_TEST(a_replica_whose_broker_is_absent_is_neither_proposed_nor_waited_for)
     partition_free(p);
 }
 
+LOG_TEST(the_watermark_waits_only_briefly_for_a_follower_that_returns_behind)
+{
+    struct partition *p = partition_open(1);
+    struct partition_effects fx = {0};
+    struct partition_state s = state_of(1, 3, 1, 2);
+    p->config.replica_lag_time_max_ms = 30000;
+    s.absent = 1u << 2;
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    assert_int_equal(fetched(p, 3, 3, 0, &fx), ERR_NONE);
+    for (int i = 0; i < 2; i++)
+        assert_int_equal(produce(p, -1), ERR_NONE);
+    assert_int_equal(flush(partition_log(p)), ERR_NONE);
+    assert_int_equal(fetched(p, 2, 3, 1, &fx), ERR_NONE);
+    s.absent = 0;
+    assert_int_equal(partition_apply(p, &s, 10, &fx), ERR_NONE);
+    assert_int_equal(fetched(p, 2, 3, 2, &fx), ERR_NONE);
+    struct follower_fetch behind = {
+        .replica = 3, .broker_epoch = 6, .leader_epoch = 3, .last_fetched_epoch = -1};
+    for (int64_t now_ms = 500; now_ms <= 5000; now_ms += 500) {
+        assert_int_equal(partition_follower_fetched(p, &behind, now_ms, &fx), ERR_NONE);
+        assert_int_equal(partition_high_watermark(p), now_ms <= 4000 ? 1 : 2);
+    }
+    partition_free(p);
+}
+
 /* The late fetch comes from an earlier process that had the data. The current process started with
  * an empty disk. */
 LOG_TEST(a_fetch_without_registration_does_not_count_under_a_later_one)
