@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "broker/core/requests/access.h"
+#include "broker/core/requests/catch_up.h"
 #include "broker/core/requests/submissions.h"
 #include "broker/node.h"
 #include "coord/controller/balance.h"
@@ -114,6 +115,8 @@ HANDLER(drain_broker)
         err = ERR_BROKER_ID_NOT_REGISTERED;
     else if (known && !in->cancel)
         err = check(req, in, reason);
+    if (err != ERR_NONE && request_catch_up(req)) /* a successor may just have joined */
+        return;
     out->unregistered = !known;
     if (err == ERR_NONE && wanted == in->cancel) {
         setting_submit(req, in->broker_id, !in->cancel, out);

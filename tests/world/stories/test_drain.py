@@ -21,6 +21,15 @@ def drain(cluster, node, *words, through=1):
     return command(cluster, "drain", node, *words, through=through)
 
 
+def test_a_node_that_is_behind_does_not_refuse_for_lack_of_a_broker_that_has_joined(cluster):
+    behind = next(node for node in (1, 2, 3) if node != cluster.controller())
+    for other in {1, 2, 3} - {behind}:
+        MODEL.links[other][behind].delay_ns = 150 * MS
+    cluster.run("add")
+    done = drain(cluster, 3, through=behind)
+    assert done.returncode == 0, done.stderr
+
+
 def test_c61_drained_broker_gives_everything_away_under_load_and_goes(cluster):
     topic = cluster.create_topic("drained", PARTITIONS, min_insync_replicas="2")
     cluster.run("add")
