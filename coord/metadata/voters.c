@@ -43,8 +43,8 @@ const struct voters_member *voters_candidate(const struct voters_member *members
     return best;
 }
 
-/* The voter that loses its vote first: one that is being drained, then one that is silent or stuck,
- * then a broker, then the one with the highest node id, unless that is the leader. */
+/* The voter that loses its vote first: one that is being drained, then one that is silent, then a
+ * stuck one, then a broker, then the one with the highest node id, unless that is the leader. */
 static const struct voters_member *dispensable(const struct voters_member *members, int count)
 {
     const struct voters_member *worst = NULL;
@@ -53,7 +53,7 @@ static const struct voters_member *dispensable(const struct voters_member *membe
         if (!m->voter)
             continue;
         int rank =
-            8 * m->leaving + 4 * (m->stuck || !voters_is_alive(m)) + 2 * m->broker + !m->leader;
+            16 * m->leaving + 8 * !voters_is_alive(m) + 4 * m->stuck + 2 * m->broker + !m->leader;
         if (rank > worst_rank || (rank == worst_rank && m->node_id > worst->node_id)) {
             worst = m;
             worst_rank = rank;

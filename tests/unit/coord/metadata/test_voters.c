@@ -67,6 +67,15 @@ TEST(broker_loses_its_vote_before_a_controller_that_works)
     expect(next(m, 4, 3), VOTERS_SETTLED, -1);
 }
 
+/* The stuck one may still vote. Without it, the leader and the dead one would have no majority. */
+TEST(dead_voter_loses_its_vote_before_a_stuck_one)
+{
+    struct voters_member m[] = {voter(1), voter(2), voter(3)};
+    m[0].leader = m[2].broker = m[2].stuck = true;
+    m[1].silent_ms = REPLACE_MS - 1;
+    expect(next(m, 3, 1), VOTERS_DEMOTE, 2);
+}
+
 TEST(dead_voter_keeps_its_vote_where_nobody_can_take_it)
 {
     struct voters_member m[] = {voter(1), voter(2), voter(3), standby(4)};
