@@ -6,8 +6,6 @@ A stub stands for the binary where only the configuration matters; $MILLRACE is 
 import contextlib
 import os
 import pathlib
-import random
-import socket
 import stat
 import subprocess
 import sys
@@ -16,6 +14,7 @@ import unittest
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.append(f"{ROOT}/tests/lib")
+from ports import port_block  # noqa: E402
 from waiting import until  # noqa: E402
 
 ENTRYPOINT = os.path.join(ROOT, "deploy", "docker-entrypoint")
@@ -23,15 +22,6 @@ HEALTHCHECK = os.path.join(ROOT, "deploy", "docker-healthcheck")
 BINARY = os.environ.get("MILLRACE", "")
 STUB = '#!/bin/sh\necho "run: $*"\nif [ "$1" = server ]; then cat "$2"; fi\n'
 CLUSTER = {"KAFKA_NODE_ID": "2", "KAFKA_CONTROLLER_QUORUM_VOTERS": "1@a:1,2@b:1,3@c:1"}
-
-
-def free_port():
-    """Returns a port between the blocks of ports.py and the ephemeral range."""
-    while True:
-        port = random.randint(30000, 32700)
-        with contextlib.suppress(OSError), socket.socket() as s:
-            s.bind(("127.0.0.1", port))
-            return port
 
 
 class Container(unittest.TestCase):
@@ -73,6 +63,8 @@ class Container(unittest.TestCase):
     def use_the_real_program(self):
         os.unlink(self.stub)
         os.symlink(os.path.abspath(BINARY), self.stub)
+        self.port = port_block()
+        self.quorum_port = self.port + 1
 
     @contextlib.contextmanager
     def node(self, ready=lambda health: health.returncode == 0, **environment):
@@ -250,11 +242,11 @@ class Arguments(Container):
 class Health(Container):
     def test_healthy_while_it_serves_and_not_after(self):
         self.use_the_real_program()
-        client, quorum = free_port(), free_port()
         self.environment.update({
             "KAFKA_NODE_ID": "1",
-            "KAFKA_CONTROLLER_QUORUM_VOTERS": f"1@127.0.0.1:{quorum}",
-            "KAFKA_LISTENERS": f"RAFT://127.0.0.1:{quorum}, INSIDE://localhost:{client}",
+            "KAFKA_CONTROLLER_QUORUM_VOTERS": f"1@127.0.0.1:{self.quorum_port}",
+            "KAFKA_LISTENERS": f"RAFT://127.0.0.1:{self.quorum_port}, "
+                               f"INSIDE://localhost:{self.port}",
             "KAFKA_CONTROLLER_LISTENER_NAMES": "RAFT",
             "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "RAFT:PLAINTEXT,INSIDE:PLAINTEXT"})
         self.assertNotEqual(self.health().returncode, 0)

@@ -5,7 +5,7 @@ import subprocess
 import sys
 import unittest
 
-from test_entrypoint import BINARY, ENTRYPOINT, Container, free_port
+from test_entrypoint import BINARY, ENTRYPOINT, Container
 
 PLAIN = "org.apache.kafka.common.security.plain.PlainLoginModule"
 ANN = f'{PLAIN} required username="admin" password="x" user_ann="pw";'
@@ -17,10 +17,9 @@ class Users(Container):
         super().setUp()
         self.use_the_real_program()
         os.symlink(ENTRYPOINT, os.path.join(self.dir, "docker-entrypoint"))
-        self.port = free_port()
         self.environment.update({
             "KAFKA_LISTENERS": f"SASL_PLAINTEXT://127.0.0.1:{self.port},"
-                               f"CONTROLLER://127.0.0.1:{free_port()}",
+                               f"CONTROLLER://127.0.0.1:{self.quorum_port}",
             "KAFKA_SASL_ENABLED_MECHANISMS": "PLAIN,SCRAM-SHA-256"})
 
     def logs_in(self, user, password, mechanism="PLAIN"):
