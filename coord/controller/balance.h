@@ -88,7 +88,7 @@ int32_t balance_uneven(const struct image *img, const struct balance_sizes *size
 /*
  * A broker may have few replicas because an operator moved them away (kafka-reassign-partitions) or
  * never assigned any. Such a broker is not new and keeps what it has. So each broker has a mark. It
- * is a setting of the broker in the metadata, so the next controller knows it, too:
+ * is the setting BROKER_SETTLED in the metadata, so the next controller knows it, too:
  *
  *   none, and much less than others  -> "false": to be filled     when the controller sees it
  *   "false", the load is even        -> "true": has its share     when balancing ends
@@ -103,7 +103,6 @@ int32_t balance_uneven(const struct image *img, const struct balance_sizes *size
  *   drained                          -> "false", because it may stay after all
  *   unregistered                     -> none, because it may come back as a new broker
  */
-#define BROKER_SETTLED SLICE("broker.settled")
 struct balance_mark {
     int32_t node_id;
     struct slice value; /* constant text; null: remove the mark */

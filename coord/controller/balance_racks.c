@@ -1,18 +1,10 @@
 /* Moves replicas that share a rack to racks that have none. */
 #include "coord/controller/balance_internal.h"
-#include "proto/spread.h"
+#include "coord/metadata/placement.h"
 
 struct step {
     struct load *from, *to; /* NULL: no move helps */
 };
-
-/* A broker that is down counts, because it keeps its replicas and its rack. */
-static void brokers_list(const struct image *img, struct spread_brokers *out)
-{
-    FOR_EACH (b, img->brokers, img->brokers_count)
-        if (!drain_is_wanted(img, (*b)->node_id))
-            spread_add(out, (*b)->node_id, (*b)->rack);
-}
 
 static bool lacks_racks(const struct spread_brokers *brokers, const struct image_partition *p)
 {
@@ -24,7 +16,7 @@ bool balance_lacks_racks(const struct image *img)
 {
     struct spread_brokers brokers = {0};
     bool lacks = false;
-    brokers_list(img, &brokers);
+    placement_brokers(img, &brokers);
     FOR_EACH (topic, img->topics, img->topics_count)
         FOR_EACH (p, (*topic)->partitions, (*topic)->partitions_count)
             lacks = lacks || lacks_racks(&brokers, p);
@@ -65,7 +57,7 @@ static struct step step_find(struct balance *b, const struct spread_brokers *bro
 void balance_racks(struct balance *b, int moves_max)
 {
     struct spread_brokers brokers = {0};
-    brokers_list(b->img, &brokers);
+    placement_brokers(b->img, &brokers);
     for (int32_t t = 0; brokers.racks > 1 && t < b->img->topics_count; t++) {
         const struct image_topic *topic = b->img->topics[t];
         for (int32_t i = 0; i < topic->partitions_count && b->copying < moves_max; i++) {

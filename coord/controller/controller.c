@@ -521,7 +521,7 @@ static void absences_follow(struct controller *c, const struct image *img, int64
                             struct controller_effects *fx)
 {
     absences_look(&c->absences, img, c->options.rebuild_after_ms, now_ms);
-    if (c->absences.missed >= 0 && balance_lacks_racks(img))
+    if (level_of(img) < LEVEL_MISSED_RACKS && c->absences.missed >= 0 && balance_lacks_racks(img))
         unsettle(img, c->absences.missed, fx);
 }
 

@@ -26,6 +26,8 @@
 
 /* A setting of a broker, "true" while it is drained. */
 #define BROKER_DRAIN SLICE("broker.drain")
+/* Likewise, "false" while balancing owes it replicas (coord/controller/balance.h). */
+#define BROKER_SETTLED SLICE("broker.settled")
 
 /* True when this broker is to be drained. */
 bool drain_is_wanted(const struct image *img, int32_t node_id);

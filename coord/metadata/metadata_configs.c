@@ -331,3 +331,16 @@ enum error_code apply_alter_resource(struct apply *a, const struct alter_resourc
         reassignments_settle(a, a->m->img->topics[i]->id);
     return ERR_NONE;
 }
+
+void broker_config_put(struct apply *a, int32_t node_id, struct slice name, struct slice value)
+{
+    struct slice id = arena_printf(a->arena, "%d", node_id);
+    const struct image_resource *r = image_find_resource(a->m->img, RESOURCE_BROKER, id);
+    struct settings s = {0};
+    if (r != NULL)
+        s = (struct settings){configs_copy(r->configs, r->configs_count), r->configs_count};
+    configs_put(&s.configs, &s.count, name, value);
+    image_put_resource(apply_image(a), RESOURCE_BROKER, id, s.configs, s.count);
+    apply_changed(a,
+                  (struct change){.kind = CHANGE_RESOURCE, .number = RESOURCE_BROKER, .key = id});
+}

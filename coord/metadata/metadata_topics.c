@@ -189,9 +189,10 @@ static void topic_changed(struct apply *a, struct uuid id)
     apply_changed(a, (struct change){.kind = CHANGE_TOPIC, .topic_id = id});
 }
 
-static void partitions_started(struct apply *a, struct uuid id)
+static void partitions_started(struct apply *a, struct uuid id, int32_t first, int32_t count)
 {
     topic_changed(a, id);
+    racks_note_missed(a, id, first, count);
     if (level_of(a->m->img) >= LEVEL_DEMOTIONS)
         topic_reconsider(a, id);
 }
@@ -221,7 +222,7 @@ enum error_code apply_create_topic(struct apply *a, const struct create_topic *c
         configs_put(&topic->configs, &topic->configs_count, config->name, config->value);
     placement_count(&a->m->placed, topic->partitions, count, 1);
     image_put_topic(apply_image(a), topic);
-    partitions_started(a, c->topic_id);
+    partitions_started(a, c->topic_id, 0, count);
     return ERR_NONE;
 }
 
@@ -361,7 +362,7 @@ enum error_code partitions_add(struct apply *a, const struct create_partitions *
                         rows == NULL ? c->assignments[i].broker_ids_count : factor);
     placement_count(&a->m->placed, topic->partitions + first, c->count - first, 1);
     struct uuid id = topic->id;
-    partitions_started(a, id);
+    partitions_started(a, id, first, c->count - first);
     shares_grow(a, id, first);
     return ERR_NONE;
 }

@@ -28,6 +28,13 @@ bool placement_allows(const struct image *img, int32_t node_id)
     return level_of(img) < LEVEL_CORDONS || !cordon_is_whole(img, node_id);
 }
 
+void placement_brokers(const struct image *img, struct spread_brokers *out)
+{
+    FOR_EACH (b, img->brokers, img->brokers_count)
+        if (!drain_is_wanted(img, (*b)->node_id))
+            spread_add(out, (*b)->node_id, (*b)->rack);
+}
+
 static struct candidate *candidate_find(struct placement *pl, int32_t node_id)
 {
     FOR_EACH (c, pl->candidates, pl->count) {

@@ -13,6 +13,7 @@
 #include "proto/base/arena.h"
 #include "proto/base/check.h"
 #include "proto/base/vec.h"
+#include "proto/spread.h"
 
 struct placement_load {
     int32_t node_id;
@@ -34,6 +35,10 @@ void placement_count(struct placement_counts *counts, const struct image_partiti
 /* True when new replicas may be placed on this broker. False when all its log folders are cordoned
  * (cordon.h). */
 bool placement_allows(const struct image *img, int32_t node_id);
+
+/* The brokers over whose racks replicas should be spread. One that is down counts, because it keeps
+ * its replicas and its rack. */
+void placement_brokers(const struct image *img, struct spread_brokers *out);
 
 /* replicas: partitions_count rows of replication_factor node ids each.
  *   ERR_INVALID_REPLICATION_FACTOR  too few brokers that may get replicas, or none is active */

@@ -187,15 +187,84 @@ KIT_TEST(copies_come_before_racks_and_racks_before_shares)
     assert_int_equal(pass(w, LOST_MS), 0);
 }
 
+/* Broker 1 returns to a new controller, which has seen nothing of what happened. */
+static void rack_returns(struct world *w)
+{
+    assert_true(balance_lacks_racks(kit_image(&w->k)));
+    assert_int_equal(KIT_UNFENCE(&w->k, 1), ERR_NONE);
+    controller_activate(w->c, kit_image(&w->k), w->now_ms);
+    pass(w, 20000);
+    assert_false(balance_lacks_racks(kit_image(&w->k)));
+    assert_int_equal(pass(w, LOST_MS), 0);
+}
+
 KIT_TEST(topic_that_was_created_without_a_rack_gets_it_later)
 {
     struct world *w = *state = one_down("abbcc", LOST_MS);
-    tick(w);
     assert_int_equal(kit_topic(&w->k, "b", 6, 3), ERR_NONE);
+    rack_returns(w);
+}
+
+KIT_TEST(partition_that_was_added_without_a_rack_gets_it_later)
+{
+    struct world *w = *state = one_down("abbcc", LOST_MS);
+    struct create_partitions more = {.topic = SLICE("a"), .count = 25, .assignments_count = -1};
+    assert_int_equal(KIT_RUN(&w->k, create_partitions, &more), ERR_NONE);
+    rack_returns(w);
+}
+
+/* The only partition is on the brokers 2 and 3. Broker 1 is in the rack of 2. */
+static struct world *pair_beside_a_spare(void)
+{
+    struct world *w = world_new("aabb", LOST_MS);
+    assert_int_equal(kit_topic_on(&w->k, "a", "1", (int32_t[]){2, 3}, 2), ERR_NONE);
+    return w;
+}
+
+KIT_TEST(partition_that_was_drained_without_a_rack_gets_it_later)
+{
+    struct world *w = *state = pair_beside_a_spare();
+    assert_int_equal(KIT_FENCE(&w->k, 1), ERR_NONE);
+    set_broker(&w->k, 2, BROKER_DRAIN, SLICE("true"));
+    pass(w, 20000);
+    rack_returns(w);
+}
+
+KIT_TEST(partition_that_was_rebuilt_beside_a_demoted_rack_gets_it_later)
+{
+    struct world *w = *state = pair_beside_a_spare();
+    struct demote_broker c = {kit_broker(1), {DEMOTION_UNREACHED, 1, SLICE("cut"), SLICE_NULL, 0}};
+    assert_int_equal(KIT_RUN(&w->k, demote_broker, &c), ERR_NONE);
+    assert_int_equal(KIT_FENCE(&w->k, 2), ERR_NONE);
+    pass(w, LOST_MS + 20000);
+    assert_true(balance_lacks_racks(kit_image(&w->k)));
+    c.demotion.kind = DEMOTION_NONE;
+    assert_int_equal(KIT_RUN(&w->k, demote_broker, &c), ERR_NONE);
+    pass(w, 20000);
+    assert_int_equal(held(w, 1), 1);
+}
+
+KIT_TEST(rack_that_nothing_has_missed_starts_no_balancing)
+{
+    struct world *w = *state = world_new("abbcc", LOST_MS);
+    assert_int_equal(kit_topic_on(&w->k, "a", "1", (int32_t[]){2, 3}, 2), ERR_NONE);
+    assert_int_equal(KIT_FENCE(&w->k, 1), ERR_NONE);
+    tick(w);
+    assert_int_equal(kit_topic(&w->k, "b", 6, 2), ERR_NONE);
+    assert_int_equal(kit_topic_on(&w->k, "c", "1", (int32_t[]){2, 3}, 2), ERR_NONE);
     tick(w);
     assert_int_equal(KIT_UNFENCE(&w->k, 1), ERR_NONE);
-    pass(w, 20000);
-    assert_int_equal(held(w, 1), 30);
+    assert_int_equal(pass(w, 20000), 0);
+}
+
+KIT_TEST(before_an_upgrade_only_the_controller_notes_a_missed_rack)
+{
+    struct world *w = *state = world_at_level(5, "abbcc", LOST_MS);
+    assert_int_equal(KIT_FENCE(&w->k, 1), ERR_NONE);
+    tick(w);
+    assert_int_equal(kit_topic(&w->k, "b", 6, 3), ERR_NONE);
+    assert_int_equal(tick(w), 1);
+    rack_returns(w);
 }
 
 KIT_TEST(replicas_that_an_operator_put_into_one_rack_stay)
