@@ -108,11 +108,14 @@ static const struct balance_room *room_find(const struct balance *b, int32_t nod
     return NULL;
 }
 
-bool balance_has_room(const struct balance *b, int32_t t, int32_t index, const struct load *to)
+bool balance_has_room(struct balance *b, int32_t t, int32_t index, const struct load *to)
 {
     const struct balance_room *room = room_find(b, to->node_id);
-    if (room == NULL || room_find(b, b->img->topics[t]->partitions[index].leader) == NULL)
+    int32_t leader = b->img->topics[t]->partitions[index].leader;
+    if (room == NULL || room_find(b, leader) == NULL) {
+        b->waiting = b->waiting || leader >= 0; /* for the next sizes */
         return false;
+    }
     int64_t promised = MAX(to->bytes - room->used_bytes, (int64_t)0);
     return promised + balance_size_of(b, t, index) <= room->free_bytes;
 }

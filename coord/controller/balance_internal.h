@@ -25,7 +25,7 @@ struct balance {
     const struct partition_set *stuck;
     struct balance_moves *out;
     int copying;        /* partitions that are getting new replicas now */
-    bool waiting;       /* a partition would move if all its replicas were in sync */
+    bool waiting;       /* a partition may move when it is in sync, or when its room is known */
     int64_t *bytes;     /* sizes of all partitions, one topic after the other; NULL: not known */
     int64_t **of_topic; /* where each topic begins in `bytes` */
 };
@@ -50,8 +50,8 @@ bool balance_at_rest(struct balance *b, const struct image_topic *topic, int32_t
 /* In the next three, `t` is the topic's position in the image. */
 int64_t balance_size_of(const struct balance *b, int32_t t, int32_t index);
 /* Whether the partition fits beside all that `to` has and is getting. False if that broker or the
- * leader did not report its sizes. */
-bool balance_has_room(const struct balance *b, int32_t t, int32_t index, const struct load *to);
+ * leader did not report its sizes; balancing then waits. */
+bool balance_has_room(struct balance *b, int32_t t, int32_t index, const struct load *to);
 void balance_move_add(struct balance *b, int32_t t, int32_t index, struct load *from,
                       struct load *to);
 /* Adds the moves that put a partition into more racks. */

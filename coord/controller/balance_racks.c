@@ -45,7 +45,7 @@ static struct step step_find(struct balance *b, const struct spread_brokers *bro
         struct load *from = balance_load(b, p->replicas[i]);
         FOR_EACH (to, b->loads.items, b->loads.count) {
             if (!to->takes || from->replicas - to->replicas <= best_gap ||
-                !balance_has_room(b, t, index, to) || !gains_rack(brokers, p, i, to->node_id))
+                !gains_rack(brokers, p, i, to->node_id) || !balance_has_room(b, t, index, to))
                 continue;
             best = (struct step){from, to};
             best_gap = from->replicas - to->replicas;

@@ -213,6 +213,19 @@ KIT_TEST(partition_that_was_added_without_a_rack_gets_it_later)
     rack_returns(w);
 }
 
+KIT_TEST(rack_that_has_not_told_its_room_is_asked_again_within_a_minute)
+{
+    struct world *w = *state = world_new("aab", LOST_MS);
+    assert_int_equal(KIT_FENCE(&w->k, 3), ERR_NONE);
+    assert_int_equal(kit_topic(&w->k, "a", 1, 2), ERR_NONE);
+    assert_int_equal(KIT_UNFENCE(&w->k, 3), ERR_NONE);
+    w->sizes.rooms.count--;
+    assert_int_equal(pass(w, 5000), 0);
+    w->sizes.rooms.count++;
+    pass(w, 60000);
+    assert_int_equal(held(w, 3), 1);
+}
+
 /* The only partition is on the brokers 2 and 3. Broker 1 is in the rack of 2. */
 static struct world *pair_beside_a_spare(void)
 {
