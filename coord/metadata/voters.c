@@ -43,8 +43,19 @@ const struct voters_member *voters_candidate(const struct voters_member *members
     return best;
 }
 
-/* The voter that loses its vote first: one that is being drained, then one that is silent, then a
- * stuck one, then a broker, then the one with the highest node id, unless that is the leader. */
+static bool majority_works_without(const struct voters_member *members, int count,
+                                   const struct voters_member *without)
+{
+    int lead = 0;
+    FOR_EACH (m, members, count)
+        if (m->voter && m != without)
+            lead += voters_is_alive(m) && !m->stuck ? 1 : -1;
+    return lead > 0;
+}
+
+/* The voter that loses its vote first: one that is being drained, if the others can do without it.
+ * Then one that is silent, then a stuck one, then a broker, then the one with the highest node id,
+ * unless that is the leader. */
 static const struct voters_member *dispensable(const struct voters_member *members, int count)
 {
     const struct voters_member *worst = NULL;
@@ -52,8 +63,8 @@ static const struct voters_member *dispensable(const struct voters_member *membe
     FOR_EACH (m, members, count) {
         if (!m->voter)
             continue;
-        int rank =
-            16 * m->leaving + 8 * !voters_is_alive(m) + 4 * m->stuck + 2 * m->broker + !m->leader;
+        bool goes = m->leaving && majority_works_without(members, count, m);
+        int rank = 16 * goes + 8 * !voters_is_alive(m) + 4 * m->stuck + 2 * m->broker + !m->leader;
         if (rank > worst_rank || (rank == worst_rank && m->node_id > worst->node_id)) {
             worst = m;
             worst_rank = rank;

@@ -128,6 +128,8 @@ HANDLER(drain_broker)
     }
     out->error_code = (int16_t)err;
     if (reason[0] != '\0')
-        out->error_message = arena_text(&req->arena, reason);
+        out->error_message =
+            arena_printf(&req->arena, "%s%s", reason,
+                         wanted ? " (The drain goes on when it can. --cancel ends it.)" : "");
     request_reply(req);
 }

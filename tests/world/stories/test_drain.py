@@ -288,3 +288,18 @@ def test_a_move_whose_new_replica_is_dropped_is_told_as_canceled(make_cluster):
         assert moved.returncode == 0, moved.stderr
         until(lambda to=node: f"to broker {to}" in events(), what="the event")
     assert "to broker 4 was canceled" in events() and "completed" not in events()
+
+
+def test_a_drain_that_loses_its_successor_says_that_it_stays_and_its_advice_works(make_cluster):
+    cluster = make_cluster(4)
+    staying = cluster.controller()
+    dead, leaving = sorted({1, 2, 3} - {staying})
+    cluster.kill(dead)
+    time.sleep(3)
+    cluster.pause(4)
+    refused = drain(cluster, leaving, through=staying)
+    assert "millrace cluster voters" in refused.stderr
+    assert run_at(cluster.address(staying), "cluster", "voters", 1).returncode == 0
+    await_voters(cluster, {staying}, 60)
+    assert drain(cluster, leaving, through=staying).returncode == 0
+    assert "--cancel" in refused.stderr

@@ -1,5 +1,6 @@
 /* Which nodes are voters. No step leaves the quorum weaker than it was. */
 #include "coord/metadata/voters.h"
+#include "proto/base/vec.h"
 #include "tests/unit/unit.h"
 
 #define REPLACE_MS 60000
@@ -74,6 +75,46 @@ TEST(dead_voter_loses_its_vote_before_a_stuck_one)
     m[0].leader = m[2].broker = m[2].stuck = true;
     m[1].silent_ms = REPLACE_MS - 1;
     expect(next(m, 3, 1), VOTERS_DEMOTE, 2);
+}
+
+static bool majority_lives(const struct voters_member *members, int count, bool stuck_ones_count)
+{
+    int lead = 0;
+    FOR_EACH (m, members, count)
+        if (m->voter)
+            lead += voters_is_alive(m) && (stuck_ones_count || !m->stuck) ? 1 : -1;
+    return lead > 0;
+}
+
+static void step_check(struct voters_member *m, int count, int wanted, bool stuck_ones_count)
+{
+    struct voters_change c = next(m, count, wanted);
+    if (!majority_lives(m, count, stuck_ones_count) ||
+        (c.step != VOTERS_DEMOTE && c.step != VOTERS_PROMOTE))
+        return;
+    m[c.member - m].voter ^= true;
+    assert_true(majority_lives(m, count, stuck_ones_count));
+    m[c.member - m].voter ^= true;
+}
+
+/* Walks all states of five members. A stuck one may or may not be able to vote. */
+TEST(no_step_costs_the_majority)
+{
+    struct voters_member m[5];
+    for (int bits = 0; bits < 1 << 4 * 5; bits++) {
+        for (int i = 0; i < 5; i++) {
+            int own = bits >> 4 * i;
+            m[i] = own & 1 ? voter(i + 1) : standby(i + 1);
+            m[i].leaving = own & 2;
+            m[i].sick = m[i].stuck = own & 4;
+            m[i].silent_ms = own & 8 ? REPLACE_MS - 1 : 0;
+        }
+        m[0].leader = true;
+        for (int wanted = 1; m[0].voter && m[0].silent_ms == 0 && wanted <= 5; wanted += 2) {
+            step_check(m, 5, wanted, true);
+            step_check(m, 5, wanted, false);
+        }
+    }
 }
 
 TEST(dead_voter_keeps_its_vote_where_nobody_can_take_it)
