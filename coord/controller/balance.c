@@ -207,8 +207,9 @@ bool balance_at_rest(struct balance *b, const struct image_topic *topic, int32_t
            move_of(b, topic->name, index) == NULL;
 }
 
-bool balance_rack_allows(struct balance *b, const struct image_partition *p,
-                         const struct load *from, const struct load *to)
+/* False when moving a replica from `from` to `to` would put it on the rack of another replica. */
+static bool rack_allows(struct balance *b, const struct image_partition *p, const struct load *from,
+                        const struct load *to)
 {
     if (to->rack.data == NULL || slice_equal(from->rack, to->rack))
         return true;
@@ -226,7 +227,7 @@ static bool can_move(struct balance *b, const struct image_topic *topic, int32_t
 {
     const struct image_partition *p = &topic->partitions[index];
     return balance_will_have(p, from->node_id) && !balance_will_have(p, to->node_id) &&
-           balance_rack_allows(b, p, from, to) && balance_at_rest(b, topic, index);
+           rack_allows(b, p, from, to) && balance_at_rest(b, topic, index);
 }
 
 /* Chooses the partition of this topic to move, or -1. One that also evens out the preferred

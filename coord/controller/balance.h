@@ -30,6 +30,7 @@ struct balance_move {
     int replicas_count;
     int64_t bytes;
     bool shrinks; /* it leaves fewer replicas */
+    bool crowds;  /* a new replica shares a rack, because no other rack could take it */
 };
 
 struct balance_moves {

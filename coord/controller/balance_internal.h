@@ -38,9 +38,6 @@ void balance_deinit(struct balance *b);
 bool balance_will_have(const struct image_partition *p, int32_t node_id);
 /* NULL when the broker is not registered. */
 struct load *balance_load(struct balance *b, int32_t node_id);
-/* False when moving a replica from `from` to `to` would put it on the rack of another replica. */
-bool balance_rack_allows(struct balance *b, const struct image_partition *p,
-                         const struct load *from, const struct load *to);
 /* NULL when the partition is not stuck. */
 const struct set_partition *balance_stuck(const struct balance *b, const struct image_topic *topic,
                                           int32_t index);

@@ -10,6 +10,7 @@
 #include "coord/image/image_resources.h"
 #include "coord/image/level.h"
 #include "coord/image/offline.h"
+#include "coord/metadata/placement.h"
 #include "proto/base/check.h"
 #include "proto/base/crc32c.h"
 #include "proto/base/logging.h"
@@ -507,6 +508,19 @@ static void moves_propose(struct balance_moves *moves, const char *why,
     vec_deinit(&moves->list);
 }
 
+/* Call it before the moves are proposed, so that none is stored without its mark. */
+static void missed_racks_propose(const struct image *img, const struct balance_moves *moves,
+                                 struct controller_effects *fx)
+{
+    struct placement_missed missed = {0};
+    FOR_EACH (m, moves->list.items, moves->list.count)
+        if (m->crowds)
+            placement_missed_add(&missed, img, m->replicas, 1, m->replicas_count);
+    FOR_EACH (id, missed.node_ids.items, missed.node_ids.count)
+        unsettle(img, *id, fx);
+    vec_deinit(&missed.node_ids);
+}
+
 static void drain(const struct controller *c, const struct image *img,
                   struct controller_effects *fx)
 {
@@ -514,6 +528,7 @@ static void drain(const struct controller *c, const struct image *img,
     if (!drain_goes_on(img))
         return;
     drain_next(img, &c->laggards.stuck, c->options.balance_moves_max, &moves);
+    missed_racks_propose(img, &moves, fx);
     moves_propose(&moves, "drain", fx);
 }
 
@@ -546,6 +561,7 @@ static void rebuild(struct controller *c, const struct image *img, bool sized,
         drain_lost(img, a, &c->sizes, &c->laggards.stuck, c->options.balance_moves_max, &moves);
     for (size_t i = 0; moves.list.count > 0 && i < a->lost.count; i++)
         unsettle(img, a->lost.items[i], fx); /* it is filled again if it returns */
+    missed_racks_propose(img, &moves, fx);
     moves_propose(&moves, "rebuild", fx);
     const char *hindrance = a->too_many ? "too many brokers are down"
                             : moves.left_out

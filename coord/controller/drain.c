@@ -110,13 +110,16 @@ static void leaving_find(const struct image *img, struct drain *d)
     }
 }
 
-static bool target_has_rack(const struct balance *b, const struct image_partition *p,
-                            const struct balance_move *m, struct slice rack)
+/* Whether another replica of the move's target is in the rack of `to`. m->replicas has those that
+ * are decided. `to` would replace the broker `id`. */
+static bool shares_rack(const struct drain *d, const struct image_partition *p,
+                        const struct balance_move *m, int32_t id, const struct load *to)
 {
-    FOR_EACH (l, b->loads.items, b->loads.count) {
-        bool stays = l->active && balance_will_have(p, l->node_id);
+    FOR_EACH (l, d->b.loads.items, d->b.loads.count) {
+        bool stays = l->node_id != id && balance_will_have(p, l->node_id) &&
+                     !ids_contain(d->leaving.items, (int)d->leaving.count, l->node_id);
         if ((stays || ids_contain(m->replicas, m->replicas_count, l->node_id)) &&
-            slice_equal(l->rack, rack))
+            !slice_is_null(to->rack) && slice_equal(l->rack, to->rack))
             return true;
     }
     return false;
@@ -124,15 +127,16 @@ static bool target_has_rack(const struct balance *b, const struct image_partitio
 
 /* A broker that the partition's move would leave, and that can keep its replica instead. Below
  * LEVEL_WHOLE_MOVES, such a move would end before its other replicas are in sync. */
-static struct load *keeper_find(struct balance *b, const struct image_partition *p,
+static struct load *keeper_find(struct drain *d, const struct image_partition *p, int32_t id,
                                 const struct balance_move *m)
 {
+    struct balance *b = &d->b;
     struct load *best = NULL;
     FOR_EACH (l, b->loads.items, b->loads.count)
         if (l->can_take && ids_contain(p->removing, p->removing_count, l->node_id) &&
             ids_contain(p->isr, p->isr_count, l->node_id) &&
             !ids_contain(m->replicas, m->replicas_count, l->node_id) &&
-            (best == NULL || target_has_rack(b, p, m, best->rack)))
+            (best == NULL || shares_rack(d, p, m, id, best)))
             best = l;
     return level_of(b->img) >= LEVEL_WHOLE_MOVES ? best : NULL;
 }
@@ -144,9 +148,7 @@ static struct load *drain_target(struct drain *d, int32_t t, int32_t id,
 {
     struct balance *b = &d->b;
     const struct image_partition *p = &b->img->topics[t]->partitions[m->partition];
-    const struct load unknown = {.node_id = id}, *from = balance_load(b, id);
     struct load *best = NULL;
-    from = from != NULL ? from : &unknown;
     FOR_EACH (l, b->loads.items, b->loads.count) {
         if (!(d->unasked ? l->takes : l->can_take) ||
             ids_contain(p->replicas, p->replicas_count, l->node_id) ||
@@ -155,13 +157,12 @@ static struct load *drain_target(struct drain *d, int32_t t, int32_t id,
             continue;
         bool better =
             best == NULL || (l->takes != best->takes ? l->takes : l->replicas < best->replicas);
-        if (best != NULL &&
-            balance_rack_allows(b, p, from, l) != balance_rack_allows(b, p, from, best))
-            better = balance_rack_allows(b, p, from, l);
+        if (best != NULL && shares_rack(d, p, m, id, l) != shares_rack(d, p, m, id, best))
+            better = !shares_rack(d, p, m, id, l);
         if (better)
             best = l;
     }
-    return best != NULL ? best : keeper_find(b, p, m);
+    return best != NULL ? best : keeper_find(d, p, id, m);
 }
 
 /* A move that only waits, for an old replica or for the broker of a new one, copies nothing. */
@@ -205,6 +206,7 @@ static void drain_partition(struct drain *d, int32_t t, int32_t index)
             m.shrinks = true;
             continue;
         }
+        m.crowds = m.crowds || (to != NULL && shares_rack(d, p, &m, id, to));
         m.replicas[m.replicas_count++] = to != NULL ? to->node_id : id;
         if (to == NULL)
             continue;

@@ -132,7 +132,8 @@ static void report_balance(const struct report *r)
 }
 
 bool report_write(const struct image *img, const struct verdict *verdict,
-                  const struct quorum_member *members, int members_count, struct buffer *out)
+                  const struct quorum_member *members, int members_count, bool balances,
+                  struct buffer *out)
 {
     struct report r = {.img = img, .verdict = verdict, .out = out};
     if (!verdict_is_current(verdict))
@@ -142,7 +143,8 @@ bool report_write(const struct image *img, const struct verdict *verdict,
     FOR_EACH (b, img->brokers, img->brokers_count)
         well = well && !(*b)->fenced;
     report_brokers(&r);
-    report_balance(&r);
+    if (balances)
+        report_balance(&r);
     FOR_EACH (topic, img->topics, img->topics_count) {
         for (int32_t i = 0; i < (*topic)->partitions_count; i++)
             report_partition(&r, *topic, i);

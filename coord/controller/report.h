@@ -14,6 +14,7 @@ bool node_only_votes(const struct image *img, int32_t node_id);
 
 /* Appends lines of text to out. Returns true when all is well: the verdict is current, every
  * partition has a leader and all its replicas in sync (except those that a move adds), and every
- * voter and broker is there. */
+ * voter and broker is there. `balances` is auto.balance. */
 bool report_write(const struct image *img, const struct verdict *verdict,
-                  const struct quorum_member *members, int members_count, struct buffer *out);
+                  const struct quorum_member *members, int members_count, bool balances,
+                  struct buffer *out);

@@ -182,7 +182,7 @@
 /* A move that replaces each replica that it removes need not wait for those that it keeps. */
 #define LEVEL_REPLACING_MOVES 6
 
-/* A command that places replicas marks the brokers whose racks it had to do without. */
+/* A command that places new partitions marks the brokers whose racks it had to do without. */
 #define LEVEL_MISSED_RACKS 6
 
 int level_of(const struct image *img);

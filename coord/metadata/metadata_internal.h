@@ -139,11 +139,6 @@ void shares_grow(struct apply *a, struct uuid topic_id, int32_t first);
 /* metadata_configs.c */
 void broker_config_put(struct apply *a, int32_t node_id, struct slice name, struct slice value);
 
-/* metadata_racks.c */
-/* These partitions have just been placed. If one lacks racks only because their brokers could take
- * nothing, balancing begins when one of those can. */
-void racks_note_missed(struct apply *a, struct uuid topic_id, int32_t first, int32_t count);
-
 /* metadata_txns.c */
 void metadata_txns_free(struct metadata *m);
 /* Writes every transactional id and its state, in a fixed order. */

@@ -252,8 +252,6 @@ static void begin(struct apply *a, struct uuid topic_id, const struct alter_reas
     memcpy(edited->adding, adding.items, (size_t)adding.count * sizeof(*edited->adding));
     edited->removing_count = removing.count;
     memcpy(edited->removing, removing.items, (size_t)removing.count * sizeof(*edited->removing));
-    if (adding.count > 0)
-        racks_note_missed(a, topic_id, c->partition, 1);
 }
 
 /* If a new replica leads already, and the old ones are in sync, the move back has a handover. */

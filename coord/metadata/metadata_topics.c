@@ -1,4 +1,5 @@
 /* Topics: creation, more partitions, deletion. */
+#include "coord/image/cordon.h"
 #include "coord/image/image_deleted.h"
 #include "coord/image/level.h"
 #include "coord/image/topic_config.h"
@@ -189,12 +190,23 @@ static void topic_changed(struct apply *a, struct uuid id)
     apply_changed(a, (struct change){.kind = CHANGE_TOPIC, .topic_id = id});
 }
 
-static void partitions_started(struct apply *a, struct uuid id, int32_t first, int32_t count)
+static void partitions_started(struct apply *a, struct uuid id)
 {
     topic_changed(a, id);
-    racks_note_missed(a, id, first, count);
     if (level_of(a->m->img) >= LEVEL_DEMOTIONS)
         topic_reconsider(a, id);
+}
+
+/* Balancing begins when a rack returns that the replicas had to do without. That is noted here,
+ * because later nobody can tell them from replicas that an operator wants in one rack. */
+static void missed_racks_note(struct apply *a, const int32_t *rows, int32_t count, int factor)
+{
+    struct placement_missed missed = {0};
+    if (rows != NULL && level_of(a->m->img) >= LEVEL_MISSED_RACKS)
+        placement_missed_add(&missed, a->m->img, rows, count, factor);
+    FOR_EACH (id, missed.node_ids.items, missed.node_ids.count)
+        broker_config_put(a, *id, BROKER_SETTLED, SLICE("false"));
+    vec_deinit(&missed.node_ids);
 }
 
 enum error_code apply_create_topic(struct apply *a, const struct create_topic *c)
@@ -222,7 +234,8 @@ enum error_code apply_create_topic(struct apply *a, const struct create_topic *c
         configs_put(&topic->configs, &topic->configs_count, config->name, config->value);
     placement_count(&a->m->placed, topic->partitions, count, 1);
     image_put_topic(apply_image(a), topic);
-    partitions_started(a, c->topic_id, 0, count);
+    partitions_started(a, c->topic_id);
+    missed_racks_note(a, rows, count, factor);
     return ERR_NONE;
 }
 
@@ -362,7 +375,8 @@ enum error_code partitions_add(struct apply *a, const struct create_partitions *
                         rows == NULL ? c->assignments[i].broker_ids_count : factor);
     placement_count(&a->m->placed, topic->partitions + first, c->count - first, 1);
     struct uuid id = topic->id;
-    partitions_started(a, id, first, c->count - first);
+    partitions_started(a, id);
+    missed_racks_note(a, rows, c->count - first, factor);
     shares_grow(a, id, first);
     return ERR_NONE;
 }

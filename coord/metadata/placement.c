@@ -35,6 +35,30 @@ void placement_brokers(const struct image *img, struct spread_brokers *out)
             spread_add(out, (*b)->node_id, (*b)->rack);
 }
 
+static bool has_rack(const struct image *img, const int32_t *replicas, int count, struct slice rack)
+{
+    FOR_EACH (id, replicas, count)
+        if (slice_equal(image_find_broker(img, *id)->rack, rack))
+            return true;
+    return false;
+}
+
+void placement_missed_add(struct placement_missed *missed, const struct image *img,
+                          const int32_t *replicas, int32_t partitions_count, int factor)
+{
+    struct spread_brokers brokers = {0};
+    placement_brokers(img, &brokers);
+    for (int32_t i = 0; i < partitions_count; i++, replicas += factor) {
+        if (spread_of(&brokers, replicas, factor) != SPREAD_LACKS_RACKS)
+            continue;
+        FOR_EACH (b, brokers.list.items, brokers.list.count)
+            if (!has_rack(img, replicas, factor, b->rack) &&
+                !ids_contain(missed->node_ids.items, (int)missed->node_ids.count, b->node_id))
+                vec_push(&missed->node_ids, b->node_id);
+    }
+    vec_deinit(&brokers.list);
+}
+
 static struct candidate *candidate_find(struct placement *pl, int32_t node_id)
 {
     FOR_EACH (c, pl->candidates, pl->count) {

@@ -40,6 +40,15 @@ bool placement_allows(const struct image *img, int32_t node_id);
  * its replicas and its rack. */
 void placement_brokers(const struct image *img, struct spread_brokers *out);
 
+struct placement_missed {
+    VEC(int32_t) node_ids;
+};
+
+/* Adds the brokers, each once, whose racks these partitions should have and do not. `replicas` has
+ * a row of `factor` node ids for each. */
+void placement_missed_add(struct placement_missed *missed, const struct image *img,
+                          const int32_t *replicas, int32_t partitions_count, int factor);
+
 /* replicas: partitions_count rows of replication_factor node ids each.
  *   ERR_INVALID_REPLICATION_FACTOR  too few brokers that may get replicas, or none is active */
 enum error_code placement_choose(const struct image *img, const struct placement_counts *counts,

@@ -62,7 +62,8 @@ static void text_fill(struct request *req, const struct verdict *verdict, const 
     struct trouble_list troubles = {0};
     troubles_list_all(req->node->self.troubles, &troubles);
     struct restart_facts facts = {img, &status, members, count, reach, &troubles};
-    out->well = reach == NULL ? report_write(req->image, verdict, members, count, &text)
+    bool balances = config_number(&req->node->config, CONFIG_AUTO_BALANCE) != 0;
+    out->well = reach == NULL ? report_write(req->image, verdict, members, count, balances, &text)
                               : restart_check(&facts, in->restart_of, &text);
     out->text = arena_copy(&req->arena, buffer_slice(&text));
     buffer_deinit(&text);

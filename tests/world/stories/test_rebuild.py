@@ -2,7 +2,9 @@
 import dataclasses
 import time
 
-from commands import doctor, verify
+import pytest
+
+from commands import doctor, run_at, verify
 from millrace_cluster import until
 from plan import draw_usual
 
@@ -58,3 +60,25 @@ def test_a_rebuilt_broker_that_still_answers_is_shown_as_down(playing):
                        for more in ([], ["--full"]))
         assert brief.status == 1 and "4  down" in brief.text
         assert full.status == 1 and "broker 4   down, 0 replicas" in full.text
+
+
+@pytest.mark.parametrize("balances", [True, False])
+def test_a_missed_rack_is_remembered_through_a_crash_of_all_nodes(make_cluster, balances):
+    cluster = make_cluster(3, auto_balance=str(balances).lower())
+
+    def start(*nodes):
+        for node in nodes:
+            cluster.start_only(node, env={"KAFKA_BROKER_RACK": RACKS[node]})
+        time.sleep(15)
+
+    for node in 1, 2, 3:
+        cluster.stop(node)
+        start(node)
+    cluster.stop(3)
+    topic = cluster.create_topic("t", 2, 2)
+    cluster.kill(1)
+    cluster.kill(2)
+    start(1, 2, 3)
+    assert [3 in nodes for nodes in replicas(cluster, topic)] == [balances] * 2
+    status = run_at(cluster.address(1), "cluster", "status", "--full")
+    assert status.returncode == 0 and "getting its share" not in status.stdout

@@ -21,7 +21,7 @@ static void assert_reported(struct kit *k, const char *wanted)
 {
     struct buffer text = {0};
     struct verdict verdict = verdict_of((struct verdict_facts){.node = 1, .controller = 1});
-    report_write(kit_image(k), &verdict, NULL, 0, &text);
+    report_write(kit_image(k), &verdict, NULL, 0, true, &text);
     buffer_append(&text, "", 1);
     const char *line = strstr((const char *)text.data, "balance ");
     if (wanted == NULL)

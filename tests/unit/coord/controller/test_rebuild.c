@@ -257,6 +257,42 @@ KIT_TEST(partition_that_was_rebuilt_beside_a_demoted_rack_gets_it_later)
     assert_int_equal(held(w, 1), 1);
 }
 
+KIT_TEST(partition_that_was_rebuilt_beside_a_full_rack_gets_it_later)
+{
+    struct world *w = *state = pair_beside_a_spare();
+    w->sizes.rooms.items[0].free_bytes = -1;
+    assert_int_equal(KIT_FENCE(&w->k, 2), ERR_NONE);
+    pass(w, LOST_MS + 20000);
+    assert_int_equal(held(w, 4), 1);
+    w->sizes.rooms.items[0].free_bytes = GB;
+    pass(w, DISKS_CHECK_MS + 20000);
+    assert_int_equal(held(w, 1), 1);
+}
+
+KIT_TEST(two_replicas_that_are_drained_together_go_to_two_racks)
+{
+    struct world *w = *state = world_new("aabbcd", LOST_MS);
+    assert_int_equal(kit_topic_on(&w->k, "a", "1", (int32_t[]){5, 6}, 2), ERR_NONE);
+    set_broker(&w->k, 5, BROKER_DRAIN, SLICE("true"));
+    set_broker(&w->k, 6, BROKER_DRAIN, SLICE("true"));
+    pass(w, 1000);
+    assert_int_equal(held(w, 1) + held(w, 2), 1);
+    assert_int_equal(held(w, 3) + held(w, 4), 1);
+}
+
+KIT_TEST(replicas_that_an_operator_placed_while_a_rack_was_down_stay)
+{
+    struct world *w = *state = world_new("abbb", LOST_MS);
+    assert_int_equal(KIT_FENCE(&w->k, 1), ERR_NONE);
+    assert_int_equal(kit_topic_on(&w->k, "a", "1", (int32_t[]){2, 3}, 2), ERR_NONE);
+    struct alter_reassignment move = {
+        .topic = SLICE("a"), .replicas = (int32_t[]){2, 4}, .replicas_count = 2};
+    assert_int_equal(KIT_RUN(&w->k, alter_reassignment, &move), ERR_NONE);
+    pass(w, 5000);
+    assert_int_equal(KIT_UNFENCE(&w->k, 1), ERR_NONE);
+    assert_int_equal(pass(w, 20000), 0);
+}
+
 KIT_TEST(rack_that_nothing_has_missed_starts_no_balancing)
 {
     struct world *w = *state = world_new("abbcc", LOST_MS);
