@@ -13,6 +13,14 @@
 #define EPOCH_OPENS      0
 #define NOT_ASKED        INT64_MAX
 
+/* A throttled partition gets one answer for each round trip, whatever its rate. So its answers are
+ * doubled with the rate. But they hold up others, so only if it has not gained on the leader. */
+struct pace {
+    int rate_doublings;
+    int answer_doublings;
+    int64_t lag; /* in records, when the rate last changed */
+};
+
 struct followed {
     struct fetcher_key key;
     struct list link; /* in the fetcher's `changed`, while its position has to be looked at */
@@ -28,6 +36,7 @@ struct followed {
     int64_t next_offset;        /* where the leader goes on */
     int64_t resume_ms;          /* it backs off until this time */
     struct fetcher_position at; /* as it was told last */
+    struct pace pace;
 };
 
 struct fetcher {
@@ -165,7 +174,8 @@ static void ask(struct building *b, struct followed *p, const struct fetcher_pos
     part->fetch_offset = at->fetch_offset;
     part->last_fetched_epoch = blind ? -1 : at->last_fetched_epoch;
     part->log_start_offset = at->log_start_offset;
-    part->partition_max_bytes = b->f->partition_max_bytes;
+    part->partition_max_bytes = (int32_t)MIN(
+        (int64_t)b->f->partition_max_bytes << p->pace.answer_doublings, (int64_t)INT32_MAX);
     part->stream_wish = (int8_t)wish;
 }
 
@@ -369,11 +379,22 @@ void fetcher_taken(struct fetcher *f, const struct fetcher_key *key, enum fetche
     changed(f, p);
 }
 
+static void pace_follow(struct pace *pace, int rate_doublings, int64_t lag)
+{
+    if (rate_doublings == pace->rate_doublings)
+        return;
+    bool in_vain = pace->rate_doublings > 0 && lag >= pace->lag;
+    *pace =
+        (struct pace){rate_doublings, MIN(pace->answer_doublings + in_vain, rate_doublings), lag};
+}
+
 void fetcher_appended(struct fetcher *f, const struct fetcher_key *key,
                       const struct fetched *answer, struct fetcher_result result, int64_t now_ms)
 {
     struct followed *p = followed_find(f, key);
     bool records = answer->records.size > 0;
+    if (p != NULL && records)
+        pace_follow(&p->pace, p->at.doublings, answer->high_watermark - p->at.fetch_offset);
     if (p != NULL && result.err == ERR_NONE && p->streams && answer->streamed) {
         /* If the log does not end there, the next look at it will notice. */
         p->next_offset = result.next_offset;

@@ -46,6 +46,7 @@ struct fetcher_position {
     int32_t last_fetched_epoch;
     int32_t leader_epoch;
     bool throttled; /* it asks for each answer by itself, also in a stream */
+    int doublings;  /* of its throttle's rate so far */
 };
 
 /* What a follower says about a partition. The numbers are on the wire. */

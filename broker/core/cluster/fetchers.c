@@ -239,7 +239,7 @@ static bool position_of(void *arg, const struct fetcher_key *key, struct fetcher
 {
     struct lane *p = arg;
     if (replica_throttle_follower_waits(p->fetchers->parts.throttle, key->topic_id, key->index,
-                                        &out->throttled))
+                                        &out->throttled, &out->doublings))
         return false;
     struct replica *replica = replicas_find(p->fetchers->parts.replicas, key->topic_id, key->index);
     if (replica == NULL)

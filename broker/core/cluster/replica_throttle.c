@@ -40,7 +40,7 @@ struct replica_throttle {
     struct mutex lock;
     struct limit limits[LIMIT_NONE]; /* guarded by lock */
     int arriving;                    /* guarded by lock: replicas that move here */
-    int64_t arrived_ms;              /* guarded by lock: when that number last changed */
+    _Atomic int64_t arrived_ms;      /* when that number last changed */
     struct image *newest;            /* guarded by lock; NULL: none yet */
 };
 
@@ -119,7 +119,7 @@ void replica_throttle_published(struct replica_throttle *t, struct image *img)
         arriving += arriving_at(diff.after, t->node_id) - arriving_at(diff.before, t->node_id);
     t->newest = image_ref(img);
     if (arriving != t->arriving)
-        t->arrived_ms = clock_monotonic_ms();
+        atomic_store(&t->arrived_ms, clock_monotonic_ms());
     t->arriving = arriving;
     for (enum limit_kind kind = LIMIT_LEADER; kind < LIMIT_NONE; kind++) {
         rate_set(&t->limits[kind], rates[kind]);
@@ -196,11 +196,13 @@ static enum limit_kind own_limit(struct replica_throttle *t, unsigned kinds, str
 
 /* --- Copying --- */
 
-/* Needs the lock. */
-static int64_t rate_now(const struct replica_throttle *t, enum limit_kind kind, int64_t now_ms)
+static int doublings_of(const struct replica_throttle *t, enum limit_kind kind)
 {
-    int64_t doublings = kind == LIMIT_MOVES ? (now_ms - t->arrived_ms) / PATIENCE_MS : 0;
-    return t->limits[kind].rate << MIN(doublings, 10);
+    if (kind != LIMIT_MOVES)
+        return 0;
+    int64_t arrived_ms = atomic_load(&t->arrived_ms);
+    int64_t waited_ms = clock_monotonic_ms() - arrived_ms;
+    return (int)MIN(waited_ms / PATIENCE_MS, 10);
 }
 
 static bool waits(struct replica_throttle *t, enum limit_kind kind)
@@ -222,15 +224,16 @@ static void count(struct replica_throttle *t, enum limit_kind kind, size_t bytes
     struct limit *l = &t->limits[kind];
     if (l->rate > 0)
         l->free_ms = MAX(l->free_ms, (double)now_ms) +
-                     (double)bytes * 1000 / (double)rate_now(t, kind, now_ms);
+                     (double)bytes * 1000 / (double)l->rate / (1 << doublings_of(t, kind));
     mutex_unlock(&t->lock);
 }
 
 bool replica_throttle_follower_waits(struct replica_throttle *t, struct uuid topic_id,
-                                     int32_t partition, bool *limited)
+                                     int32_t partition, bool *limited, int *doublings)
 {
     enum limit_kind kind = own_limit(t, PAUSE | FOLLOWER_RATES, topic_id, partition);
     *limited = kind != LIMIT_NONE;
+    *doublings = doublings_of(t, kind);
     return waits(t, kind);
 }
 

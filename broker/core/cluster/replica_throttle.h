@@ -26,10 +26,10 @@ void replica_throttle_published(struct replica_throttle *t, struct image *img);
 void replica_throttle_pause(struct replica_throttle *t, bool paused);
 
 /* For a follower. The first function returns true if this partition must wait before it is fetched
- * again, and tells whether it has a limit at all. The second one counts the bytes that were
- * fetched. */
+ * again, and tells whether it has a limit at all, and how often that was doubled. The second one
+ * counts the bytes that were fetched. */
 bool replica_throttle_follower_waits(struct replica_throttle *t, struct uuid topic_id,
-                                     int32_t partition, bool *limited);
+                                     int32_t partition, bool *limited, int *doublings);
 void replica_throttle_follower_got(struct replica_throttle *t, struct uuid topic_id,
                                    int32_t partition, size_t bytes);
 

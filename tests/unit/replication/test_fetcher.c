@@ -20,6 +20,7 @@ struct bench {
     int64_t unflushed[PARTITIONS]; /* records after the offset */
     int64_t start_offset;
     int32_t epochs[PARTITIONS];
+    int doublings;
     char text[128];
 };
 
@@ -35,6 +36,7 @@ static bool position_of(void *arg, const struct fetcher_key *k, struct fetcher_p
                                      .end_offset = b->offsets[k->index] + b->unflushed[k->index],
                                      .log_start_offset = b->start_offset,
                                      .leader_epoch = b->epochs[k->index],
+                                     .doublings = b->doublings,
                                      .last_fetched_epoch = -1};
     return b->offsets[k->index] >= 0;
 }
@@ -434,5 +436,27 @@ TEST(a_new_leader_epoch_ends_the_stream)
     assign(&b, 2);
     assert_string_equal(next(&b), "9/2: 0>10");
     assert_false(takes(&b, 2, 0));
+    bench_deinit(&b);
+}
+
+TEST(answers_grow_with_the_rate_only_while_the_partition_does_not_gain)
+{
+    static const struct {
+        int doublings, lag, asked_mib;
+    } STEPS[] = {{0, 10, 1}, {1, 90, 1}, {2, 80, 1}, {2, 99, 1}, {3, 80, 1},
+                 {4, 90, 2}, {5, 50, 4}, {0, 60, 4}, {0, 70, 1}};
+    struct bench b;
+    struct fetcher_key k = key(0);
+    bench_init(&b, 1);
+    for (size_t i = 0; i < ARRAY_COUNT(STEPS); i++) {
+        b.doublings = STEPS[i].doublings;
+        assert_string_not_equal(next(&b), "none");
+        assert_int_equal(b.request.fetch.topics->partitions->partition_max_bytes,
+                         STEPS[i].asked_mib << 20);
+        assert_true(answer(&b, b.request.number));
+        struct fetched got = {.records = SLICE("x"),
+                              .high_watermark = b.offsets[0]++ + STEPS[i].lag};
+        fetcher_appended(b.f, &k, &got, (struct fetcher_result){0}, b.now_ms);
+    }
     bench_deinit(&b);
 }

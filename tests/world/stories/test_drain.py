@@ -303,3 +303,20 @@ def test_a_drain_that_loses_its_successor_says_that_it_stays_and_its_advice_work
     await_voters(cluster, {staying}, 60)
     assert drain(cluster, leaving, through=staying).returncode == 0
     assert "--cancel" in refused.stderr
+
+
+def test_a_move_ends_although_its_partition_grows_by_more_than_an_answer_per_trip(make_cluster):
+    """It loses three records a second for two minutes. Then it gains as many."""
+    cluster = make_cluster(4, auto_balance="false", replica_fetch_max_bytes=10_000)
+    topic = cluster.create_on("busy", [1], min_insync_replicas="1")
+    MODEL.links[1][4].delay_ns = MODEL.links[4][1].delay_ns = 75 * MS
+
+    def writes_and_has_moved():
+        for _ in range(10):
+            cluster.write(topic, [bytes(9000)])
+        return cluster.seen_by(1, topic)[0].replicas == [4]
+
+    for _ in range(20):
+        writes_and_has_moved()
+    assert run_at(cluster.address(1), "move", "start", topic, "--to", 4, "--yes").returncode == 0
+    until(writes_and_has_moved, 360, "the move's end", pause_s=1)

@@ -55,7 +55,7 @@ static struct uuid published(struct world *w)
 static bool follower_waits(struct world *w)
 {
     bool limited;
-    return replica_throttle_follower_waits(w->throttle, published(w), 0, &limited);
+    return replica_throttle_follower_waits(w->throttle, published(w), 0, &limited, &(int){0});
 }
 
 static bool leader_waits(struct world *w, int32_t replica)
