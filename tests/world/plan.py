@@ -20,7 +20,7 @@ PASSING = (*DOWN, "pause", *DISKS, *LINKS, *MILD)
 HARMS = (*PASSING, *DAMAGE)
 PLAIN = (*DOWN, "pause", "isolate")
 TASKS = ("restart", "elect", "move", "move-disk", "add", "drain", "replace", "burst")
-RARE_TASKS = ("voters", "replicas")
+RARE_TASKS = ("voters", "replicas", "cancel-move", "cancel-drain", "settings")
 UPGRADES = ("upgrade-some", "upgrade")
 
 SETTINGS: dict[str, tuple[object, ...]] = {  # the first value is the usual one

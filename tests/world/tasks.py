@@ -16,6 +16,9 @@ from watch import Watch, until
 WORK_S = 60  # for one command, after the last harm that may hold it up
 AGAIN_S = 1.0
 BURST_BYTES = 4 << 20
+TOPIC_SETTINGS = {"segment.ms": 1000, "segment.bytes": 1 << 20, "segment.index.bytes": 64,
+                  "index.interval.bytes": 0, "preallocate": "true", "flush.messages": 1,
+                  "message.timestamp.type": "LogAppendTime", "file.delete.delay.ms": 0}
 
 
 class GaveUp(Exception):
@@ -33,8 +36,9 @@ class Operator:
                 "move-disk": self.move_disk, "add": self.add, "drain": self.drain,
                 "replace": self.replace, "burst": self.burst, "upgrade": self.upgrade,
                 "upgrade-some": self.upgrade_some, "voters": self.voters,
-                "replicas": self.replicas}[kind]
-        if node.only_votes and kind not in ("restart", "drain"):
+                "replicas": self.replicas, "cancel-move": self.cancel_move,
+                "cancel-drain": self.cancel_drain, "settings": self.settings}[kind]
+        if node.only_votes and kind not in ("restart", "drain", "cancel-drain"):
             node = self.cluster.nodes[self.rng.choice(self.cluster.members)]
         try:
             work(node)
@@ -186,6 +190,43 @@ class Operator:
         for count in len(members), self.plan.clients.replicas:
             self.command("move", "start", name, "--replicas", count, "--yes", "--wait",
                          "--to", ",".join(map(str, self._some_brokers(count))))
+
+    def cancel_move(self, node: Node) -> None:
+        """Gives a partition one or two targets, and cancels. That may leave it more replicas, so a
+        last move follows. It also leaves the throttle, if balancing moves another partition."""
+        topic, index = self._partition()
+        name, count = f"{topic}:{index}", self.plan.clients.replicas
+
+        def start(*words: object) -> None:
+            self.command("move", "start", name, "--replicas", count, "--yes", *words,
+                         "--to", ",".join(map(str, self._some_brokers(count))))
+
+        for _ in range(3):
+            for _ in range(self.rng.randint(1, 2)):
+                start(*self.rng.choice([(), ("--throttle", 1000)]))
+                time.sleep(self.rng.random() ** 3)
+            self.command("move", "cancel", name, "--yes")
+        self.command("topic", "set", topic, "leader.replication.throttled.replicas=",
+                     "follower.replication.throttled.replicas=")
+        start("--wait")
+
+    def cancel_drain(self, node: Node) -> None:
+        """Interrupts a drain, which may just have ended. The node stays."""
+        if len(self.cluster.kin(node)) <= self.plan.voters:
+            self.add(node)
+        self.story.regrouped_at = min(self.story.regrouped_at, time.monotonic())
+        limit_s = self.rng.uniform(0, 5)
+        self.story.tell(f"millrace cluster drain {node.id}, for at most {limit_s:.1f} s")
+        self.cluster.run("cluster", "drain", node.id, at=self.cluster.members, limit_s=limit_s)
+        self.command("cluster", "drain", node.id, "--cancel")
+
+    def settings(self, node: Node) -> None:
+        """Changes how a topic is stored, back and forth."""
+        topic = self._partition()[0]
+        for _ in range(4):
+            self.command("topic", "set", topic, *(f"{name}={self.rng.choice([value, ''])}"
+                                                  for name, value in TOPIC_SETTINGS.items()))
+            time.sleep(2 * self.rng.random())
 
     def burst(self, node: Node) -> None:
         self.story.tell(f"{BURST_BYTES >> 20} MiB are written")
