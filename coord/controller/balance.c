@@ -108,6 +108,11 @@ static const struct balance_room *room_find(const struct balance *b, int32_t nod
     return NULL;
 }
 
+static int64_t promised(const struct balance_room *room, const struct load *to)
+{
+    return MAX(to->bytes - room->used_bytes, (int64_t)0);
+}
+
 bool balance_has_room(struct balance *b, int32_t t, int32_t index, const struct load *to)
 {
     const struct balance_room *room = room_find(b, to->node_id);
@@ -116,8 +121,20 @@ bool balance_has_room(struct balance *b, int32_t t, int32_t index, const struct 
         b->waiting = b->waiting || leader >= 0; /* for the next sizes */
         return false;
     }
-    int64_t promised = MAX(to->bytes - room->used_bytes, (int64_t)0);
-    return promised + balance_size_of(b, t, index) <= room->free_bytes;
+    return promised(room, to) + balance_size_of(b, t, index) <= room->free_bytes;
+}
+
+/* Whether a move for equal shares is known to leave too little room. If other files fill the disk,
+ * as on a laptop, the broker may still have as much as stays free. */
+static bool overfills(struct balance *b, const struct load *to, int64_t bytes)
+{
+    const struct balance_room *room = room_find(b, to->node_id);
+    if (room == NULL)
+        return false;
+    int64_t most = MAX(room->free_bytes, (room->usable_bytes - room->used_bytes) / 2);
+    bool over = promised(room, to) + bytes > most;
+    b->out->left_out = b->out->left_out || over;
+    return over;
 }
 
 void balance_deinit(struct balance *b)
@@ -243,7 +260,7 @@ static int32_t choose_partition(struct balance *b, int32_t t, const struct load 
     bool found_kind = false;
     int64_t found_off = 0;
     for (int32_t i = 0; i < topic->partitions_count; i++) {
-        if (!can_move(b, topic, i, from, to))
+        if (!can_move(b, topic, i, from, to) || overfills(b, to, balance_size_of(b, t, i)))
             continue;
         bool kind = (preferred_of(&topic->partitions[i]) == from->node_id) == want_leader;
         int64_t off = llabs(balance_size_of(b, t, i) - size);
@@ -415,7 +432,8 @@ static bool exchange_one(struct balance *b)
         struct piece small = piece_find(b, to, from, 0);
         struct piece large = piece_find(b, from, to, small.bytes + gap / 2);
         int64_t more = large.bytes - small.bytes;
-        if (small.bytes < 0 || large.bytes < 0 || gap - llabs(gap - 2 * more) < least)
+        if (small.bytes < 0 || large.bytes < 0 || gap - llabs(gap - 2 * more) < least ||
+            overfills(b, to, large.bytes))
             continue;
         balance_move_add(b, large.topic, large.index, from, to);
         balance_move_add(b, small.topic, small.index, to, from);

@@ -50,8 +50,9 @@ struct balance_size {
 /* The disk space of a broker that answered. */
 struct balance_room {
     int32_t node_id;
-    int64_t used_bytes; /* by the partitions that it reported */
-    int64_t free_bytes; /* that new replicas may take; negative: it takes none */
+    int64_t used_bytes;   /* by the partitions that it reported */
+    int64_t free_bytes;   /* that new replicas may take; negative: it takes none */
+    int64_t usable_bytes; /* the same, with the reserve */
 };
 
 struct balance_sizes {

@@ -42,15 +42,19 @@ static void topic_take(struct sizes_survey *s, int32_t node_id,
 /* The broker chooses the folder of a new replica, so the fullest one counts. */
 static struct balance_room room_of(int32_t node_id, const struct describe_log_dirs_response *r)
 {
-    int64_t used = 0, least = INT64_MAX;
+    int64_t used = 0, least = INT64_MAX, usable = INT64_MAX;
     FOR_EACH (dir, r->results, r->results_count) {
         FOR_EACH (t, dir->topics, dir->topics_count)
             FOR_EACH (p, t->partitions, t->partitions_count)
                 used += p->is_future_key ? 0 : p->partition_size;
-        if (dir->error_code == ERR_NONE && !dir->is_cordoned)
-            least = MIN(least, dir->usable_bytes - dir->total_bytes / 100 * RESERVE_PERCENT);
+        if (dir->error_code != ERR_NONE || dir->is_cordoned)
+            continue;
+        least = MIN(least, dir->usable_bytes - dir->total_bytes / 100 * RESERVE_PERCENT);
+        usable = MIN(usable, dir->usable_bytes);
     }
-    return (struct balance_room){node_id, used, least != INT64_MAX ? least : -1};
+    if (least == INT64_MAX)
+        least = usable = -1;
+    return (struct balance_room){node_id, used, least, usable};
 }
 
 static void answered(void *arg, int32_t node_id, int err, const void *response)

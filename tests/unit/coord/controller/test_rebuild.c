@@ -23,7 +23,7 @@ static struct world *world_at_level(int level, const char *racks, int64_t rebuil
         char rack[] = {racks[id - 1], '\0'};
         join(&w->k, id, rack[0] != '-' ? rack : NULL);
         set_broker(&w->k, id, BROKER_SETTLED, SLICE("true"));
-        vec_push(&w->sizes.rooms, ((struct balance_room){id, 0, 100 * GB}));
+        vec_push(&w->sizes.rooms, ((struct balance_room){id, 0, 100 * GB, 0}));
     }
     w->now_ms = 1000000;
     w->c = controller_new(&(struct controller_options){.session_timeout_ms = INT64_C(1) << 40,
@@ -267,6 +267,45 @@ KIT_TEST(partition_that_was_rebuilt_beside_a_full_rack_gets_it_later)
     w->sizes.rooms.items[0].free_bytes = GB;
     pass(w, DISKS_CHECK_MS + 20000);
     assert_int_equal(held(w, 1), 1);
+}
+
+/* Broker 1 has six partitions of this size. Broker 2 is to get its share. */
+static struct world *uneven_pair(int64_t bytes, int64_t free_bytes)
+{
+    static const char *const NAMES[] = {"a", "b", "c", "d", "e", "f"};
+    struct world *w = world_new("--", LOST_MS);
+    FOR_EACH (name, NAMES, ARRAY_COUNT(NAMES)) {
+        assert_int_equal(kit_topic_on(&w->k, *name, "1", (int32_t[]){1}, 1), ERR_NONE);
+        size_add(&w->k, *name, 0, bytes, &w->sizes);
+    }
+    w->sizes.rooms.items[1] = (struct balance_room){2, 0, free_bytes, free_bytes + 10 * GB};
+    set_broker(&w->k, 2, BROKER_SETTLED, SLICE("false"));
+    return w;
+}
+
+KIT_TEST(balancing_moves_only_what_fits_and_goes_on_when_there_is_room)
+{
+    struct world *w = *state = uneven_pair(20 * GB, 30 * GB);
+    pass(w, LOST_MS);
+    assert_int_equal(held(w, 2), 1);
+    w->sizes.rooms.items[1].free_bytes = 100 * GB;
+    pass(w, DISKS_CHECK_MS + 20000);
+    assert_int_equal(held(w, 2), 3);
+}
+
+KIT_TEST(balancing_exchanges_only_what_fits)
+{
+    struct world *w = *state = uneven_pair(20 * GB, 10 * GB);
+    for (char name[] = "g"; name[0] < 'm'; name[0]++)
+        assert_int_equal(kit_topic_on(&w->k, name, "1", (int32_t[]){2}, 1), ERR_NONE);
+    assert_int_equal(pass(w, LOST_MS), 1); /* the broker's mark */
+}
+
+KIT_TEST(little_data_is_balanced_on_a_disk_that_others_have_filled)
+{
+    struct world *w = *state = uneven_pair(GB, -2 * GB);
+    pass(w, 20000);
+    assert_int_equal(held(w, 2), 3);
 }
 
 KIT_TEST(two_replicas_that_are_drained_together_go_to_two_racks)
