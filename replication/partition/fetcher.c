@@ -12,6 +12,10 @@
 #define EPOCH_NONE       -1
 #define EPOCH_OPENS      0
 #define NOT_ASKED        INT64_MAX
+/* Records that a full disk has refused are sent again. The back-off grows with their size, so that
+ * they do not fill the leader's link. */
+#define REFUSED_BYTES_PER_MS 1024
+#define REFUSED_MS_MAX       1000
 
 /* A throttled partition gets one answer for each round trip, whatever its rate. So its answers are
  * doubled with the rate. But they hold up others, so only if it has not gained on the leader. */
@@ -402,7 +406,9 @@ void fetcher_appended(struct fetcher *f, const struct fetcher_key *key,
         if (!result.flushing) /* the log's start may have moved, too */
             changed(f, p);
     } else if (result.err != ERR_NONE) {
-        fetcher_taken(f, key, FETCHED_FAILED, now_ms);
+        int64_t refused = result.err == ERR_KAFKA_STORAGE_ERROR ? (int64_t)answer->records.size : 0;
+        fetcher_taken(f, key, FETCHED_FAILED,
+                      now_ms + MIN(refused / REFUSED_BYTES_PER_MS, (int64_t)REFUSED_MS_MAX));
     } else if (result.flushing) {
         fetcher_taken(f, key, FETCHED_FLUSHING, now_ms);
     } else {

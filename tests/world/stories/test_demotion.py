@@ -294,3 +294,17 @@ def test_voters_elect_a_leader_although_a_vote_takes_longer_than_the_election_ti
     slow_down(cluster, plain_brokers(cluster), 150)
     cluster.kill(cluster.controller())
     until(lambda: len(logged(cluster, elected)) > before, 20, "the next controller", pause_s=0.5)
+
+
+def test_a_follower_with_a_full_disk_does_not_fill_its_leaders_link(make_cluster):
+    """It may waste about one window of 10 MiB in a second."""
+    cluster = make_cluster(4, auto_balance="false")
+    topic = cluster.create_on("refused", [1, 2, 4])
+    cluster.disk(4).capacity_bytes = cluster.disk(4).used_bytes + (5 << 20)
+    for _ in range(30):
+        cluster.write(topic, [bytes(900_000)])
+    before = MODEL.links[1][4].bytes
+    time.sleep(5)
+    assert MODEL.links[1][4].bytes - before < 5 * (15 << 20)
+    cluster.disk(4).capacity_bytes = 1 << 40
+    cluster.await_isr(topic, 3)
