@@ -118,7 +118,7 @@ HANDLER(drain_broker)
     if (err != ERR_NONE && request_catch_up(req)) /* a successor may just have joined */
         return;
     out->unregistered = !known;
-    if (err == ERR_NONE && wanted == in->cancel) {
+    if (err == ERR_NONE && (in->cancel || !wanted)) { /* this node may not know the drain yet */
         setting_submit(req, in->broker_id, !in->cancel, out);
         return;
     }

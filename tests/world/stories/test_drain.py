@@ -30,6 +30,22 @@ def test_a_node_that_is_behind_does_not_refuse_for_lack_of_a_broker_that_has_joi
     assert done.returncode == 0, done.stderr
 
 
+def test_a_node_that_does_not_know_a_drain_yet_cancels_it(make_cluster):
+    cluster = make_cluster(4)
+    topic = cluster.create_topic("stays", 8)
+    words = ["cluster", "drain", "4", "-b", cluster.address(1)]
+    for node in 1, 2, 3:
+        cluster.disk(node).sync_ns = 100 * MS
+    with subprocess.Popen([BINARY, *words]) as begun:
+        time.sleep(0.03)  # its command is being synced
+        begun.kill()
+    subprocess.check_output([BINARY, *words, "--cancel"], timeout=60)
+    for node in 1, 2, 3:
+        cluster.disk(node).sync_ns = MS
+    time.sleep(30)
+    assert carried(cluster, topic, 4) == 6
+
+
 def test_c61_drained_broker_gives_everything_away_under_load_and_goes(cluster):
     topic = cluster.create_topic("drained", PARTITIONS, min_insync_replicas="2")
     cluster.run("add")
