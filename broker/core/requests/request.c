@@ -654,12 +654,8 @@ enum error_code request_partition_to_read(struct request *req, const struct imag
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (reading == READING_NOTHING)
         return ERR_NOT_LEADER_OR_FOLLOWER;
-    *r = replicas_find(req->parts->replicas, topic->id, index);
-    if (*r != NULL && !replica_is_truncating(*r))
-        return ERR_NONE;
-    replica_unref(*r);
-    *r = NULL;
-    return ERR_NOT_LEADER_OR_FOLLOWER;
+    *r = replicas_find_usable(req->parts->replicas, topic->id, index);
+    return *r != NULL ? ERR_NONE : ERR_NOT_LEADER_OR_FOLLOWER;
 }
 
 bool request_role_is_coming(const struct request *req, const struct image_topic *topic,

@@ -244,10 +244,9 @@ static enum error_code epoch_end_step(void *arg, struct partition *p, struct par
 
 static int64_t epoch_end(struct mirror_control *m, const struct mirror_progress_epoch *asked)
 {
-    struct replica *r = replicas_find(m->parts.replicas, asked->topic_id, asked->index);
+    struct replica *r = replicas_find_usable(m->parts.replicas, asked->topic_id, asked->index);
     struct epoch_end e = {.epoch = asked->epoch};
-    bool leads = r != NULL && !replica_is_truncating(r) &&
-                 replica_mirror(r, false, epoch_end_step, &e) == ERR_NONE;
+    bool leads = r != NULL && replica_mirror(r, false, epoch_end_step, &e) == ERR_NONE;
     replica_unref(r);
     return leads ? e.offset : -1;
 }

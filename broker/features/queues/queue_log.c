@@ -16,11 +16,7 @@
 
 struct replica *queue_replica(const struct queue *q)
 {
-    struct replica *r = replicas_find(q->queues->parts.replicas, q->row.topic_id, q->row.partition);
-    if (r == NULL || !replica_is_truncating(r))
-        return r;
-    replica_unref(r);
-    return NULL;
+    return replicas_find_usable(q->queues->parts.replicas, q->row.topic_id, q->row.partition);
 }
 
 struct replica_read queue_read_at(const struct queue *q, int64_t offset)

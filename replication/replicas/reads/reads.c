@@ -149,9 +149,18 @@ void replica_mark_truncating(struct replica *r, bool truncating)
     atomic_store(&ENTRY(r)->truncating, truncating);
 }
 
-bool replica_is_truncating(const struct replica *r)
+static bool replica_is_truncating(const struct replica *r)
 {
     return atomic_load(&ENTRY(r)->truncating);
+}
+
+struct replica *replicas_find_usable(struct replicas *rs, struct uuid topic_id, int32_t index)
+{
+    struct replica *r = replicas_find(rs, topic_id, index);
+    if (r == NULL || !replica_is_truncating(r))
+        return r;
+    replica_unref(r);
+    return NULL;
 }
 
 bool replica_fetch_position(struct replica *r, int32_t leader, struct fetcher_position *out)

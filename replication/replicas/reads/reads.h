@@ -69,9 +69,10 @@ enum error_code replica_each_producer(struct replica *r,
 bool replica_fetch_position(struct replica *r, int32_t leader, struct fetcher_position *out);
 
 /* A truncation holds the replica's lock while it waits for the disk. Network threads keep away from
- * a replica with this mark. These two take no lock. */
+ * a replica with this mark. Setting it takes no lock. */
 void replica_mark_truncating(struct replica *r, bool truncating);
-bool replica_is_truncating(const struct replica *r);
+/* As replicas_find(), but it also returns NULL for a replica with that mark. */
+struct replica *replicas_find_usable(struct replicas *rs, struct uuid topic_id, int32_t index);
 
 /* Calls check() as replica_append_checked() does, but appends nothing. */
 enum error_code replica_ask(struct replica *r, replica_check *check, void *arg) MUST_CHECK;
