@@ -14,6 +14,6 @@ enum error_code partition_backlog(struct partition *p, int32_t node_id, int64_t 
     if (f->end_offset >= end) /* it does not fetch an idle partition again */
         return ERR_NONE;
     *bytes = log_bytes_between(p->log, f->end_offset, end);
-    *behind_ms = f->caught_up_ms == FOLLOWER_NEVER ? INT64_MAX : now_ms - f->caught_up_ms;
+    *behind_ms = now_ms - f->caught_up_ms;
     return ERR_NONE;
 }
