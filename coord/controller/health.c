@@ -91,50 +91,55 @@ void health_standstill_note(struct health_standstill *s, const struct health_fol
 }
 
 /* The cost of a broker's slowest folder that takes writes, or -1 if it has none. All folders count,
- * because every broker may have one quick and one slow disk. An old measurement proves nothing. */
-static int64_t slowest_us(const struct health_broker *b, bool proved)
+ * because every broker may have one quick and one slow disk. */
+static int64_t slowest_us(const struct health_broker *b, int64_t age_ms_max)
 {
     int64_t slowest = -1;
-    FOR_EACH (f, b->folders, b->folders_count) {
-        if (f->failed || f->full)
-            continue;
-        bool fresh = f->sync_us >= 0 && f->sync_age_ms <= FRESH_MS;
-        slowest = MAX(slowest, proved && !fresh ? INT64_MAX : cost_us(f));
-    }
+    FOR_EACH (f, b->folders, b->folders_count)
+        if (!f->failed && !f->full)
+            slowest = MAX(slowest, f->sync_age_ms > age_ms_max ? INT64_MAX : cost_us(f));
     return slowest;
 }
 
-static bool most_are_quicker(const struct health_view *v, const struct health_broker *b,
-                             int64_t than_us, bool proved)
+/* What a broker suffers from. A peer is spared if it is far quicker, and has not just stood still
+ * in the same way for half as long. For when a shared disk goes on, its brokers do not all report
+ * so at once. */
+struct harm {
+    int64_t cost_us;
+    int64_t age_ms_max; /* an older measurement of a peer proves nothing */
+    int64_t stood_ms;   /* INT64_MAX: no standstill of a peer counts */
+    bool is_one_call;
+};
+
+static bool most_are_spared(const struct health_view *v, const struct health_broker *b,
+                            struct harm h)
 {
-    int peers = 0, quicker = 0;
+    int peers = 0, spared = 0;
     FOR_EACH (peer, v->brokers, v->count) {
-        int64_t us = slowest_us(peer, proved);
+        int64_t us = slowest_us(peer, h.age_ms_max);
+        int64_t stood_ms = h.is_one_call ? peer->stood.call_ms : peer->stood.syncs_ms;
         if (peer == b || us < 0)
             continue;
         peers++;
-        quicker += us <= than_us;
+        spared += us <= h.cost_us / SLOW_FACTOR && stood_ms < h.stood_ms / 2;
     }
-    return 2 * quicker > peers;
+    return 2 * spared > peers;
 }
 
-/* Whether a standstill of this length is the broker's own, and not that of a shared disk. When that
- * disk goes on, its brokers do not all report so at once. So a peer that has just stood still in
- * the same way for half as long has shared it. */
-static bool stands_alone(const struct health_view *v, const struct health_broker *b, int64_t ms,
-                         bool is_one_call)
+/* Whether a standstill is the broker's own, and not that of a shared disk. If an earlier verdict
+ * has `blamed` the broker, peers that follow do not excuse it. */
+static bool stands_alone(const struct health_view *v, const struct health_broker *b, bool blamed,
+                         int64_t ms, bool is_one_call)
 {
-    int spared = 0;
-    FOR_EACH (peer, v->brokers, v->count)
-        spared += peer != b && (is_one_call ? peer->stood.call_ms : peer->stood.syncs_ms) < ms / 2;
-    return 2 * spared > v->count - 1 && most_are_quicker(v, b, ms * 1000 / SLOW_FACTOR, true);
+    return blamed || most_are_spared(v, b, (struct harm){ms * 1000, FRESH_MS, ms, is_one_call});
 }
 
-static bool is_slow(const struct health_view *v, const struct health_broker *b,
-                    const struct health_folder *f, bool proved)
+/* Old measurements of the peers only raise a suspicion. */
+static bool is_far_slower(const struct health_view *v, const struct health_broker *b, int64_t us,
+                          struct health_verdict *out)
 {
-    int64_t us = cost_us(f);
-    return v->judges_slowness && us >= SLOW_US && most_are_quicker(v, b, us / SLOW_FACTOR, proved);
+    out->suspect |= most_are_spared(v, b, (struct harm){us, INT64_MAX, INT64_MAX, false});
+    return most_are_spared(v, b, (struct harm){us, FRESH_MS, INT64_MAX, false});
 }
 
 static void folders_judge(const struct health_view *v, const struct health_broker *b,
@@ -143,26 +148,26 @@ static void folders_judge(const struct health_view *v, const struct health_broke
     FOR_EACH (f, b->folders, b->folders_count) {
         uint64_t bit = health_folder_bit((int)(f - b->folders));
         struct slice path = slice_of(f->path.data, MIN(f->path.size, (size_t)PATH_SHOWN_MAX));
+        int64_t us = cost_us(f);
         if (f->failed) /* its replicas are offline */
             continue;
         out->in_use |= bit;
+        out->suspect |= f->stalled_ms >= SUSPECT_MS;
         if (f->full) {
             find(out, DEMOTION_STUCK, bit, "the disk of the log folder " SLICE_FMT " is full",
                  SLICE_ARG(path));
         } else if (health_folder_hangs(f, v->stall_ms) &&
-                   (b->hung || stands_alone(v, b, f->stalled_ms, still_ms(f) < v->stall_ms))) {
+                   stands_alone(v, b, b->hung, f->stalled_ms, still_ms(f) < v->stall_ms)) {
             out->hangs = true;
             find(out, DEMOTION_STUCK, bit, "writes or syncs hang in the log folder " SLICE_FMT,
                  SLICE_ARG(path));
-        } else if (is_slow(v, b, f, true)) {
+        } else if (v->judges_slowness && us >= SLOW_US && is_far_slower(v, b, us, out)) {
             char cause[DEMOTION_CAUSE_SIZE];
             snprintf(cause, sizeof(cause),
                      "the log folder " SLICE_FMT " is far slower than those of other brokers: "
                      "a sync takes %lld ms",
-                     SLICE_ARG(path), (long long)(cost_us(f) / 1000));
+                     SLICE_ARG(path), (long long)(us / 1000));
             find_slow(b, out, bit, cause);
-        } else {
-            out->suspect |= f->stalled_ms >= SUSPECT_MS || is_slow(v, b, f, false);
         }
     }
     if (out->in_use == 0 && b->folders_count > 0)
@@ -178,7 +183,7 @@ static void metadata_judge(const struct health_view *v, const struct health_brok
         out->stale = MAX(b->log_behind_ms, b->roles_behind_ms) >= v->stall_ms / 4;
     else
         out->stale = b->log_behind_ms >= v->stall_ms &&
-                     (b->demoted == DEMOTION_STUCK || stands_alone(v, b, b->log_behind_ms, false));
+                     stands_alone(v, b, b->demoted == DEMOTION_STUCK, b->log_behind_ms, false);
     out->fails_over = out->hangs || out->stale;
     if (out->stale)
         find(out, DEMOTION_STUCK, HEALTH_ALL_FOLDERS,

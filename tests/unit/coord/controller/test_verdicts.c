@@ -81,7 +81,7 @@ TEST(the_failed_folder_of_a_peer_hides_no_hang)
 TEST(a_hang_counts_only_if_the_disks_of_peers_are_known_to_work)
 {
     static const struct health_folder unproved[] = {{.sync_us = 1000, .sync_age_ms = 60000},
-                                                    {.sync_us = -1},
+                                                    {.sync_us = -1, .sync_age_ms = 1001},
                                                     {.stalled_ms = 900, .sync_age_ms = 900}};
     FOR_EACH (peer, unproved, ARRAY_COUNT(unproved)) {
         struct moment m;
