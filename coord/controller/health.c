@@ -209,29 +209,27 @@ static struct health_link link_of(const struct health_broker *from, const struct
     return (struct health_link){0};
 }
 
-/* Weighs the trouble on a broker's links, in both directions. Lost packets are remembered for some
- * time after their cause has gone, so one silent link outweighs them all. */
+/* Weighs the signs of trouble: a broker's demotion, and its bad links in both directions. Lost
+ * packets and demotions outlast their cause, so one silent link outweighs them all. */
 static int signs_of(const struct health_view *v, const struct health_broker *b)
 {
-    int signs = 0;
+    int signs = (int)b->demoted, silence = 2 * v->count + DEMOTION_KINDS;
     FOR_EACH (peer, v->brokers, v->count) {
         struct health_link both[] = {link_of(b, peer), link_of(peer, b)};
         FOR_EACH (link, both, 2)
-            signs += link->silent_ms >= SUSPECT_MS ? 2 * v->count : keeps_losing(link);
+            signs += link->silent_ms >= SUSPECT_MS ? silence : keeps_losing(link);
     }
     return signs;
 }
 
-/* One end of a silent link has to give way: the one with more bad links, else the one that has
- * given way before. Else it is the target, which then still follows, so no copy is lost. */
+/* One end of a silent link has to give way: the one with more signs of trouble. Else it is the
+ * target, which then still follows, so no copy is lost. */
 static bool target_is_blamed(const struct health_view *v, const struct health_broker *from,
                              const struct health_broker *to)
 {
     int more = signs_of(v, to) - signs_of(v, from);
     if (more != 0)
         return more > 0;
-    if (from->demoted != to->demoted)
-        return to->demoted > from->demoted;
     bool both_ways = link_of(to, from).silent_ms >= SUSPECT_MS;
     return !both_ways || to->node_id > from->node_id;
 }

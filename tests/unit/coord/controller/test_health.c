@@ -832,6 +832,15 @@ KIT_TEST(the_end_of_a_silent_link_that_keeps_losing_packets_is_blamed)
     assert_string_equal(after(w, 2000), ",,stuck");
 }
 
+KIT_TEST(a_few_lost_packets_do_not_shift_the_blame_to_the_other_end)
+{
+    struct world *w = *state;
+    w->of[3].cut_ms[2] = w->now_ms;
+    assert_string_equal(after(w, 2000), ",unreached,");
+    w->of[1].losses[3] = 2;
+    assert_string_equal(after(w, 10000), ",unreached,");
+}
+
 KIT_TEST(lost_packets_demote_the_broker_that_all_bad_links_share)
 {
     struct world *w = *state;
