@@ -14,6 +14,7 @@
 #define REPEAT_MS     1000        /* a command may get lost */
 #define MEASURED_MAX  (1LL << 40) /* bounds reported times, so that no product overflows */
 #define LONG_AGO_MS   (-MEASURED_MAX)
+#define NOT_RELIEVED  INT64_MAX
 #define RECOVERED     SLICE("it has failed before, and must stay well for longer to lead again")
 
 /* An index that should follow another one. */
@@ -30,7 +31,6 @@ struct watched {
     uint64_t listed;
     struct slice partitions;
     struct progress log, roles;
-    bool relieved;
     int64_t relieved_index; /* the first image in which it was seen so */
     int64_t leased_ms;      /* when it last got a whole lease */
     int64_t heard_ms;
@@ -108,6 +108,7 @@ static struct watched *watched_get(struct demotions *d, const struct image *img,
     w->heard_ms = w->inactive_ms = d->began_ms;
     w->judged_ms = w->sick_ms = now_ms;
     w->leased_ms = LONG_AGO_MS;
+    w->relieved_index = NOT_RELIEVED;
     watched_inherit(d, w, img, &b->demotion, now_ms);
     arena_init(&w->arena, 0);
     vec_push(&d->brokers, w);
@@ -161,10 +162,13 @@ static void report_keep(struct watched *w, const struct health_report *r)
 static void lease_renew(struct watched *w, const struct image *img, const struct image_broker *b,
                         int64_t now_ms)
 {
-    if (!w->relieved)
-        w->relieved_index = img->index;
-    w->relieved = broker_is_relieved(img, b->node_id);
-    if (!w->relieved || w->roles.index >= w->relieved_index)
+    if (!broker_is_relieved(img, b->node_id)) {
+        w->relieved_index = NOT_RELIEVED;
+        w->leased_ms = now_ms;
+        return;
+    }
+    w->relieved_index = MIN(w->relieved_index, img->index);
+    if (w->roles.index >= w->relieved_index)
         w->leased_ms = now_ms;
     else if (demotion_is_abrupt(img, &b->demotion))
         w->leased_ms = LONG_AGO_MS;
@@ -179,7 +183,8 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
     struct watched *w = watched_get(d, img, b, now_ms);
     if (!is_heard(d, w, now_ms)) { /* nobody knows what happened meanwhile */
         w->inactive_ms = w->judged_ms = w->sick_ms = now_ms;
-        w->relieved = w->log.behind = w->roles.behind = false;
+        w->relieved_index = NOT_RELIEVED;
+        w->log.behind = w->roles.behind = false;
     }
     if (!image_broker_active(img, b->node_id))
         w->inactive_ms = now_ms;
