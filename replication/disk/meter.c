@@ -47,8 +47,11 @@ void meter_synced(struct meter *m, int64_t began_us, int64_t now_us)
     while (us > FOLDER_SYNC_BOUNDS_US[bucket])
         bucket++;
     mutex_lock(&m->lock);
-    if (span->number != number || us < span->quickest_us)
-        *span = (struct meter_span){number, us};
+    if (span->number != number)
+        *span = (struct meter_span){.number = number, .quickest_us = us};
+    span->quickest_us = MIN(span->quickest_us, us);
+    span->sum_us += us;
+    span->count++;
     m->last_us = us;
     m->ended_us = MAX(m->ended_us, now_us);
     m->syncs.counts[bucket]++;
@@ -56,10 +59,17 @@ void meter_synced(struct meter *m, int64_t began_us, int64_t now_us)
     mutex_unlock(&m->lock);
 }
 
-int64_t meter_last_us(struct meter *m)
+int64_t meter_recent_us(struct meter *m, int64_t now_us)
 {
+    int64_t sum_us = 0, count = 0;
     mutex_lock(&m->lock);
-    int64_t us = m->last_us;
+    FOR_EACH (span, m->spans, METER_SPANS) {
+        if (now_us / SPAN_US - span->number < METER_SPANS) {
+            sum_us += span->sum_us;
+            count += span->count;
+        }
+    }
+    int64_t us = count > 0 ? MAX(m->last_us, sum_us / count) : m->last_us;
     mutex_unlock(&m->lock);
     return us;
 }

@@ -21,6 +21,7 @@ struct meter {
     /* Guarded by lock. */
     struct meter_span {
         int64_t number, quickest_us;
+        int64_t sum_us, count;
     } spans[METER_SPANS];
     int64_t last_us, ended_us; /* of the last sync */
     struct folder_syncs syncs;
@@ -36,6 +37,7 @@ void meter_synced(struct meter *m, int64_t began_us, int64_t now_us);
 struct folder_health meter_read(struct meter *m, int64_t now_us);
 /* As sync_us of struct folder_health. */
 int64_t meter_quickest_us(struct meter *m, int64_t now_us);
-/* The duration of the last sync that has ended. */
-int64_t meter_last_us(struct meter *m);
+/* How long syncs take now: the last one, or the mean of the last second if that is longer. The last
+ * one alone may have met an overloaded disk between two bursts. -1: there was none. */
+int64_t meter_recent_us(struct meter *m, int64_t now_us);
 struct folder_syncs meter_syncs(struct meter *m);

@@ -328,7 +328,7 @@ static void demand_note(struct writer *w, const struct log *log) HOLDS(w->lock)
         resume(w);
     int32_t wanted = w->dir->owner->options.journal.after_flushes;
     int64_t syncs = log_has_new_files(log) ? FILE_SYNCS : 1;
-    int64_t weight = costs_weight(meter_last_us(&w->dir->disk.meter));
+    int64_t weight = costs_weight(meter_recent_us(&w->dir->disk.meter, clock_monotonic_us()));
     bool all_busy = w->dir->flushers_busy + 1 >= w->dir->owner->options.flush_threads;
     int64_t count = all_busy ? syncs * weight : MAX(syncs, weight);
     if (!w->demanded && ring_is_demanded(&w->demand, count, wanted, clock_monotonic_ms()))

@@ -23,6 +23,18 @@ TEST(the_quickest_sync_of_a_second_counts_and_later_the_last)
     meter_deinit(&m);
 }
 
+TEST(one_quick_sync_does_not_hide_an_overload)
+{
+    struct meter m;
+    meter_init(&m, 1);
+    assert_int_equal(meter_recent_us(&m, 2), -1);
+    meter_synced(&m, 9 * S, 10 * S);
+    meter_synced(&m, 10 * S, 10 * S + 2000);
+    assert_int_equal(meter_recent_us(&m, 10 * S + 2000), (S + 2000) / 2);
+    assert_int_equal(meter_recent_us(&m, 12 * S), 2000);
+    meter_deinit(&m);
+}
+
 TEST(the_oldest_unfinished_call_is_the_stall)
 {
     struct meter m;
