@@ -1,6 +1,7 @@
 /*
- * The syncs of a flush. A new segment or a new log needs five of them. None depends on another,
- * because nothing counts before all have ended. So they run side by side, if there are threads.
+ * The syncs of a flush. A new segment or a new log needs up to five of them. None depends on
+ * another, because nothing counts before all have ended. So they run side by side, if there are
+ * threads.
  *
  * No lock is held: this uses the flush's own segments, and only constant fields of the log.
  */
@@ -135,6 +136,7 @@ int log_sync_segment(struct segment *seg)
     int err = segment_acquire(seg);
     if (err != 0)
         return err;
+    file_cache_wrote(seg->files, &seg->log); /* it may be new, or cut by an earlier process */
     err = sync_files(NULL, &(struct log_flush){.segments = {seg}, .segments_count = 1});
     segment_release(seg);
     return err;

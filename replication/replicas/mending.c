@@ -175,7 +175,7 @@ void replica_mend(struct replica *r)
         replica_replay_from(r, seg);
     mutex_unlock(&r->lock);
     /* Only the log file is synced here. Its indexes have not changed, and flushes sync them. */
-    int err = size > 0 ? file_cache_sync(seg->files, &seg->log) : (int)size;
+    int err = size > 0 ? file_cache_settle(seg->files, &seg->log) : (int)size;
     if (err != 0 && err != -EBADMSG)
         dirs_suspect(e->owner, e->log_dir, err);
     if (size > 0)

@@ -315,23 +315,18 @@ void file_cache_wrote(struct file_cache *cache, struct cached_file *f)
 }
 
 /* The kernel reports an error to only one sync. So they take turns, and the error is kept. */
-static int sync_in_turn(struct file_cache *cache, struct cached_file *f, bool always)
+int file_cache_settle(struct file_cache *cache, struct cached_file *f)
 {
     bool unlocked = waiting_begin(WAITING_SURELY);
     mutex_lock(&cache->lock);
     while (f->syncing != NULL)
         pthread_cond_wait(&cache->synced, &cache->lock.m);
-    if (always || f->dirty) /* then it is open */
+    if (f->dirty) /* then it is open */
         sync_unlocked(cache, f);
     int err = f->error;
     mutex_unlock(&cache->lock);
     waiting_end(unlocked);
     return err;
-}
-
-int file_cache_sync(struct file_cache *cache, struct cached_file *f)
-{
-    return sync_in_turn(cache, f, true);
 }
 
 void file_cache_write_back(struct file_cache *cache, struct cached_file *f)
@@ -340,11 +335,6 @@ void file_cache_write_back(struct file_cache *cache, struct cached_file *f)
         return;
     cache->fs.write_back(cache->fs.arg, f->file);
     file_cache_release(cache, f);
-}
-
-int file_cache_settle(struct file_cache *cache, struct cached_file *f)
-{
-    return sync_in_turn(cache, f, false);
 }
 
 void file_cache_fail(struct file_cache *cache, struct cached_file *f, int err)

@@ -58,10 +58,8 @@ void file_cache_release(struct file_cache *cache, struct cached_file *f);
 /* Closes the file, which is not in use. */
 void file_cache_remove(struct file_cache *cache, struct cached_file *f);
 
-/* Notes that bytes were written to a file in use. Call it after the write. */
+/* Notes that a file in use was changed. Call it after the change. Only such a file is synced. */
 void file_cache_wrote(struct file_cache *cache, struct cached_file *f);
-/* Syncs a file in use. 0 or -errno, which may come from an earlier sync. */
-int file_cache_sync(struct file_cache *cache, struct cached_file *f) MUST_CHECK;
 
 /* These work with a file that need not be in use, or open, or have its name any more. */
 

@@ -429,7 +429,7 @@ int segment_sync_indexes(struct segment *seg)
 int segment_sync_batches(struct segment *seg)
 {
     int err = held_end(seg);
-    return err == 0 ? file_cache_sync(seg->files, &seg->log) : err;
+    return err == 0 ? file_cache_settle(seg->files, &seg->log) : err;
 }
 
 int segment_settle(struct segment *seg)

@@ -159,7 +159,7 @@ int segment_cut(struct segment *seg, int64_t size) MUST_CHECK;
 int segment_store_indexes(struct segment *seg) MUST_CHECK;
 /* Whether all index entries are in their files. */
 bool segment_indexes_are_stored(const struct segment *seg);
-/* Syncs the log file. The segment is pinned. No lock. */
+/* Syncs the log file, unless all of it is on disk. The segment is pinned. No lock. */
 int segment_sync_batches(struct segment *seg) MUST_CHECK;
 
 /* Like file_cache_settle(), and held batches are written first. After fs_is_full(), they found no

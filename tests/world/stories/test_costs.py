@@ -12,7 +12,7 @@ from clients import ClientPlan
 from hardware import HARDWARE
 from judge import ONE_HARM_S
 from nodes import Programs
-from plan import Act, draw_usual
+from plan import WHILE_WORK_LASTS, Act, Step, draw_usual
 from play import Play
 
 LASTS_S = 12
@@ -83,6 +83,24 @@ def test_slow_disk_that_must_stay_in_sync_and_has_no_journal_yet(request, monkey
     begun, = re.findall(r"T00:(\S+)Z .* journal begun",
                         play.cluster.nodes[harm.node].log.read_text())
     assert begun > play.story.clock(harm.began_at)
+
+
+def test_follower_catches_up_with_one_flush_thread_and_few_open_files(request):
+    """All logs roll, and each batch of the backlog waits for a flush of every other partition. Most
+    files are synced when they are closed, so the flush thread must not spend its time on them."""
+    steps = (Step("kill", 0, 0, 3, 0), Step("burst", 0, 0.5, 0, 0),
+             Step("slow", 0, 2.5, WHILE_WORK_LASTS, SLOWEST))
+    plan = dataclasses.replace(
+        PLAN, acts=(Act("backlog", steps, 0),),
+        settings={"num.flush.threads": 1, "log.journal.bytes": 0, "log.open.files.max": 8,
+                  "log.roll.ms": 3000, "replica.fetch.response.max.bytes": 64 << 10},
+        clients=ClientPlan(replicas=2, min_isr=1, partitions=3,
+                           kinds=("idempotent", "acks1", "queue", "transactions")))
+    binary = request.config.option.binary
+    play = Play(plan, Programs(binary, binary, {}, lambda node, pid: None))
+    play.run()
+    print(*play.story.lines, sep="\n")
+    assert not play.story.findings
 
 
 @pytest.mark.parametrize("name, value", [("connection.max.in.flight", 1),

@@ -99,10 +99,10 @@ CACHE_TEST(an_error_of_that_sync_is_not_lost)
     faults.sync_error = 0;
     assert_false(is_open(0));
     acquire(0);
-    assert_int_equal(file_cache_sync(faults.fs.files, &files[0]), -EIO);
+    assert_int_equal(file_cache_settle(faults.fs.files, &files[0]), -EIO);
     file_cache_release(faults.fs.files, &files[0]);
     acquire(1);
-    assert_int_equal(file_cache_sync(faults.fs.files, &files[1]), 0);
+    assert_int_equal(file_cache_settle(faults.fs.files, &files[1]), 0);
     file_cache_release(faults.fs.files, &files[1]);
 }
 
@@ -138,7 +138,7 @@ static void *use_another(void *arg)
 static void *flush_it(void *arg)
 {
     acquire(0);
-    CHECK(file_cache_sync(faults.fs.files, &files[0]) == -EIO);
+    CHECK(file_cache_settle(faults.fs.files, &files[0]) == -EIO);
     file_cache_release(faults.fs.files, &files[0]);
     return arg;
 }
@@ -164,7 +164,7 @@ static void hears_of_the_error_of(void *(*syncs)(void *))
 {
     pthread_t thread = sync_begin(syncs, 100);
     acquire(0);
-    int err = file_cache_sync(faults.fs.files, &files[0]);
+    int err = file_cache_settle(faults.fs.files, &files[0]);
     rest_end(&goes_on);
     pthread_join(thread, NULL);
     file_cache_release(faults.fs.files, &files[0]);

@@ -328,6 +328,24 @@ LOG_TEST(a_flush_syncs_the_folder_once_for_all_new_segments_and_epochs)
     log_close(log);
 }
 
+LOG_TEST(a_new_segment_costs_no_sync_of_batches_that_are_on_disk)
+{
+    struct log_config config = log_config_default();
+    struct log *log = open_new(&config);
+    append(log, 1, 3);
+    assert_int_equal(flush(log), ERR_NONE);
+    assert_int_equal(log_roll(log, 1, 0), ERR_NONE);
+    append(log, 1, 3);
+    faults.syncs = 0;
+    assert_int_equal(flush(log), ERR_NONE);
+    assert_int_equal(faults.syncs, 3); /* two indexes, and the new segment */
+    log_close(log);
+    power_cut();
+    log = reopen(&config, false, 2);
+    assert_int_equal(log_end_offset(log), 2);
+    log_close(log);
+}
+
 LOG_TEST(follower_takes_batches_with_gaps_epochs_and_a_partial_tail)
 {
     struct log_config config = small_segments();
