@@ -24,6 +24,9 @@
 #define HEALTH_SPANS       8  /* a standstill is remembered in so many parts of the stall time */
 #define HEALTH_FOLDER_BITS 64
 #define HEALTH_ALL_FOLDERS UINT64_MAX
+/* A report stands until the next one. With rarer hellos, a peer's quick syncs of the past would
+ * outlast the trial of a broker whose slowness it shares. */
+#define HEALTH_HELLO_MS_MAX 2000
 
 /* As in replication/replicas/folder_health.h. */
 struct health_folder {

@@ -192,7 +192,7 @@ static int64_t heartbeat_ms(const struct link *l, const struct broker_hello_resp
 {
     int64_t ms = MIN(config_number(l->parts.config, CONFIG_HEARTBEAT_MS),
                      MAX((int64_t)r->lease_ms / 2, (int64_t)RETRY_MS));
-    return r->measure ? MIN(ms, (int64_t)MEASURING_MS) : ms;
+    return MIN(ms, (int64_t)(r->measure ? MEASURING_MS : HEALTH_HELLO_MS_MAX));
 }
 
 static void hello_answered(void *arg, int err, const void *response)

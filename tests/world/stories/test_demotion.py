@@ -14,6 +14,8 @@ from messages import ask
 from metrics import url
 from millrace_cluster import until
 from model import HANGS_IN_CHANGES, HANGS_IN_SYNCS, HANGS_NEVER, MODEL, MS
+from raw import api
+from raw.records import batch
 from raw.wire import Closed
 
 DEMOTED, WELL = "demoting a broker", "a demoted broker is well again"
@@ -89,6 +91,54 @@ def test_nobody_leaves_if_a_hang_of_all_disks_ends_one_by_one(make_cluster, hear
             cluster.disk(node).hangs = HANGS_NEVER
             time.sleep(0.7)
     assert not logged(cluster, DEMOTED)
+
+
+@pytest.mark.parametrize("hangs, detects, heartbeat_ms, session_ms", [
+    (HANGS_NEVER, "true", 20_000, 30_000), (HANGS_IN_SYNCS, "true", 250, 1500),
+    (HANGS_IN_CHANGES, "false", 20_000, 1500)])
+def test_nobody_leaves_if_idle_peers_share_a_harm(make_cluster, hangs, detects, heartbeat_ms,
+                                                  session_ms):
+    """Their last syncs were quick, and only the controller's advice makes them sync again."""
+    cluster = make_cluster(3, broker_heartbeat_interval_ms=heartbeat_ms,
+                           broker_session_timeout_ms=session_ms,
+                           broker_slow_detection_enable=detects)
+    node, _ = plain_brokers(cluster)
+    cluster.create_on("lone", [node], min_insync_replicas="1")
+    for phase in range(4):  # the peers' heartbeats come at other moments
+        cluster.create_topic(f"all-sync-{phase}", 1)
+        cluster.write(f"all-sync-{phase}", [b"a record"])
+        time.sleep(3 + phase * 0.55)
+        with cluster.connect(node) as conn:
+            slow_down(cluster, cluster.ids(), 100)
+            for each in cluster.ids():
+                cluster.disk(each).hangs = hangs
+            writer = threading.Thread(target=api.produce, args=(conn, "lone", batch([b"a record"])))
+            writer.start()
+            time.sleep(8)
+            slow_down(cluster, cluster.ids(), 1)
+            for each in cluster.ids():
+                cluster.disk(each).hangs = HANGS_NEVER
+            writer.join()
+    assert not logged(cluster, DEMOTED)
+
+
+@pytest.mark.parametrize("hangs", [HANGS_NEVER, HANGS_IN_SYNCS])
+def test_full_disks_that_cannot_measure_make_no_working_broker_look_worse(make_cluster, hangs):
+    cluster = make_cluster(5, auto_balance="false")
+    node, *full = plain_brokers(cluster)
+    cluster.create_topic("everywhere", PARTITIONS)
+    controller = cluster.controller()
+    cluster.create_on("pair", *[[node, controller]] * PARTITIONS, min_insync_replicas="1")
+    for each in full:
+        cluster.disk(each).capacity_bytes = 1
+    until(lambda: len(logged(cluster, f"{DEMOTED}.* is full")) == len(full), 40, "their demotion")
+    with writing(cluster, "pair"):
+        slow_down(cluster, cluster.ids(), 50)
+        for hung, lasts_s in (hangs, 8), (HANGS_NEVER, 2):
+            for each in cluster.ids():
+                cluster.disk(each).hangs = hung
+            time.sleep(lasts_s)
+    assert not logged(cluster, rf"{DEMOTED} node_id=({node}|{controller})\b")
 
 
 def test_rare_heartbeats_do_not_hide_a_hang_that_makes_the_peers_idle(make_cluster):
