@@ -431,6 +431,21 @@ KIT_TEST(an_earlier_or_short_standstill_of_a_peer_puts_no_demotion_off)
     assert_string_equal(after(w, 500), "stuck,,stuck");
 }
 
+KIT_TEST(a_peer_that_stands_still_again_and_again_hides_no_hang_for_long)
+{
+    struct world *w = *state;
+    for (int ms = 0; ms < 15000; ms += STEP_MS) {
+        if (ms % 2250 == 0)
+            w->of[2].hung_ms = w->now_ms;
+        if (ms % 2250 == 1750)
+            w->of[2].hung_ms = 0;
+        if (ms == 10000)
+            w->of[1].hung_ms = w->now_ms;
+        pass(w, STEP_MS);
+    }
+    assert_int_equal(broker(w, 1)->demotion.kind, DEMOTION_STUCK);
+}
+
 KIT_TEST(a_full_disk_is_not_quicker_than_any_other)
 {
     struct world *w = *state;

@@ -116,6 +116,17 @@ TEST(a_slow_disk_takes_25_ms_whether_it_is_demoted_or_not)
     assert_int_equal(judged(&m).kind, DEMOTION_NONE);
 }
 
+TEST(a_slow_disk_takes_eight_times_as_long_as_its_peers)
+{
+    struct moment m;
+    all_well(&m, 3);
+    m.folders[1][0].sync_us = m.folders[2][0].sync_us = 3800;
+    m.folders[0][0].sync_us = 8 * 3800 - 1;
+    assert_int_equal(judged(&m).kind, DEMOTION_NONE);
+    m.folders[0][0].sync_us++;
+    assert_int_equal(judged(&m).kind, DEMOTION_SLOW);
+}
+
 TEST(a_running_sync_counts_from_25_ms_on_for_a_broker_and_its_peers_alike)
 {
     struct moment m;
