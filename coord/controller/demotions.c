@@ -268,7 +268,7 @@ static bool verdict_follow(const struct demotions *d, struct watched *w,
                            int64_t now_ms, struct controller_effects *fx)
 {
     w->folders = folders_meant(d, w, v, now_ms);
-    if (w->folders != 0 && w->folders != w->listed)
+    if ((w->folders & ~w->listed) != 0)
         return false; /* its next report lists the partitions in these folders */
     struct demote_broker c = {{b->node_id, b->epoch}, demotion_due(d, w, b->demotion, v, now_ms)};
     if (is_same(&c.demotion, &b->demotion) || now_ms < w->demote_ms)

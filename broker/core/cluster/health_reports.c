@@ -180,8 +180,7 @@ const struct health_report *health_reports_read(const struct broker_hello_reques
                                 .committed_index = committed_index,
                                 .stood = {in->stood_ms, in->call_stood_ms},
                                 .listed = (uint64_t)in->listed_folders,
-                                .partitions = in->listed_partitions.size > 0 ? in->listed_partitions
-                                                                             : SLICE("")};
+                                .partitions = in->listed_partitions};
     r->folders = arena_need(arena, sizeof(*r->folders) * (size_t)MAX(in->folders_count, 0));
     FOR_EACH (f, in->folders, in->folders_count)
         r->folders[r->folders_count++] = (struct health_folder){
