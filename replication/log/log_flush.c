@@ -70,6 +70,8 @@ bool log_flush_begin(struct log *log, struct log_flush *flush)
             log_flush_drop(flush);
             return false;
         }
+        if (seg->size == 0) /* no write has marked it, but its file must outlast a power cut */
+            file_cache_wrote(seg->files, &seg->log);
         segment_ref(seg);
         flush->segments[flush->segments_count++] = seg;
         flush->end_offset = MAX(flush->end_offset, seg->end_offset);

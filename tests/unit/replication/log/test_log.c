@@ -328,6 +328,20 @@ LOG_TEST(a_flush_syncs_the_folder_once_for_all_new_segments_and_epochs)
     log_close(log);
 }
 
+LOG_TEST(a_flush_syncs_an_empty_segment_that_it_counts)
+{
+    struct log_config config = log_config_default();
+    struct log *log = open_new(&config);
+    append(log, 1, 3);
+    assert_int_equal(flush(log), ERR_NONE);
+    append(log, 1, 3);
+    assert_int_equal(log_roll(log, 2, 0), ERR_NONE);
+    faults.syncs = 0;
+    assert_int_equal(flush(log), ERR_NONE);
+    assert_int_equal(faults.syncs, 4); /* both segments, and two indexes */
+    log_close(log);
+}
+
 LOG_TEST(a_new_segment_costs_no_sync_of_batches_that_are_on_disk)
 {
     struct log_config config = log_config_default();
