@@ -20,12 +20,13 @@ void costs_sync_began(struct costs *c, int64_t now_us)
         c->since_us = now_us;
 }
 
-void costs_sync_ended(struct costs *c, int64_t now_us, int64_t bytes, int64_t quickest_us)
+void costs_sync_ended(struct costs *c, int64_t began_us, int64_t now_us, int64_t bytes,
+                      int64_t quickest_us)
 {
     int64_t busy_us = MAX(now_us - c->since_us, (int64_t)0);
     c->running--;
     c->since_us += busy_us;
-    if (bytes <= 0)
+    if (bytes <= 0 || now_us - began_us < quickest_us)
         return;
     int64_t sample_us = MIN(busy_us, quickest_us) - bytes / BYTES_A_US;
     c->samples = MIN(c->samples + 1, (int64_t)SAMPLES);

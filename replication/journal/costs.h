@@ -24,8 +24,10 @@ struct costs {
 
 void costs_sync_began(struct costs *c, int64_t now_us);
 /* `bytes` is 0 if it synced more than one file, or failed. It then tells nothing. quickest_us is
- * the duration of the folder's quickest recent sync. */
-void costs_sync_ended(struct costs *c, int64_t now_us, int64_t bytes, int64_t quickest_us);
+ * the duration of the folder's quickest recent sync. A flush that was quicker has made none,
+ * because its file was on disk already. */
+void costs_sync_ended(struct costs *c, int64_t began_us, int64_t now_us, int64_t bytes,
+                      int64_t quickest_us);
 
 /* While the journal takes all flushes, no segment is synced. So this is how the cost of a stall is
  * forgotten: no sync costs more than the quickest one takes. */

@@ -385,7 +385,8 @@ bool writer_had_journal(struct writer *w)
 int writer_sync_segments(struct writer *w, struct log *log, struct log_flush *flush)
 {
     mutex_lock(&w->lock);
-    costs_sync_began(&w->costs, clock_monotonic_us());
+    int64_t began_us = clock_monotonic_us();
+    costs_sync_began(&w->costs, began_us);
     mutex_unlock(&w->lock);
     int err = log_flush_sync(log, flush);
     bool plain =
@@ -393,7 +394,7 @@ int writer_sync_segments(struct writer *w, struct log *log, struct log_flush *fl
     int64_t now_us = clock_monotonic_us(),
             quickest_us = meter_quickest_us(&w->dir->disk.meter, now_us);
     mutex_lock(&w->lock);
-    costs_sync_ended(&w->costs, now_us, plain ? flush->end_position - flush->position : 0,
+    costs_sync_ended(&w->costs, began_us, now_us, plain ? flush->end_position - flush->position : 0,
                      quickest_us);
     mutex_unlock(&w->lock);
     return err;

@@ -11,7 +11,7 @@ static void syncs(struct costs *c, int64_t *now_us, int width, int64_t us, int64
         costs_sync_began(c, *now_us);
     *now_us += us;
     for (int i = 0; i < width; i++)
-        costs_sync_ended(c, *now_us, BYTES, quickest_us);
+        costs_sync_ended(c, *now_us - us, *now_us, BYTES, quickest_us);
     *now_us += 1000000;
 }
 
@@ -37,6 +37,16 @@ TEST(a_slow_sync_is_worth_more_bytes)
 TEST(syncs_that_a_disk_does_at_once_share_their_time)
 {
     assert_in_range(cost_us(8, 8000), 600, 1200);
+}
+
+TEST(a_flush_that_found_its_file_on_disk_tells_nothing)
+{
+    struct costs c = {0};
+    int64_t now_us = 1;
+    syncs(&c, &now_us, 1, 8000, 8000);
+    int64_t before_us = c.sync_us;
+    syncs(&c, &now_us, 1, 3, 8000);
+    assert_int_equal(c.sync_us, before_us);
 }
 
 TEST(a_stall_is_forgotten_with_the_next_quick_sync)
