@@ -39,6 +39,7 @@ struct watched {
     int64_t slow_ms;             /* it rises while the broker is slow, and falls otherwise */
     bool pauses;                 /* it is slow, but not for long enough */
     int64_t sick_ms;             /* the last time at which its demotion was justified */
+    int64_t milder_ms;           /* it does not become milder before */
     uint64_t folders;            /* those that are meant; 0: the whole broker, or none */
     int64_t demote_ms, fence_ms; /* such a command is not proposed before */
 
@@ -65,7 +66,7 @@ void demotions_begin(struct demotions *d, int64_t now_ms)
     d->began_ms = now_ms;
 }
 
-/* No wait ends before a new controller can have found the cause again. */
+/* No demotion ends before its cause can have been found again. */
 static int64_t wait_ms(const struct demotions *d, int32_t count)
 {
     return MAX(backoff_ms(DEMOTION_WAIT_MS, DEMOTION_WAIT_MS_MAX, MAX(count, 1)),
@@ -107,6 +108,7 @@ static struct watched *watched_get(struct demotions *d, const struct image *img,
     w->epoch = b->epoch;
     w->heard_ms = w->inactive_ms = d->began_ms;
     w->judged_ms = w->sick_ms = now_ms;
+    w->milder_ms = now_ms + wait_ms(d, 1);
     w->leased_ms = LONG_AGO_MS;
     w->relieved_index = NOT_RELIEVED;
     watched_inherit(d, w, img, &b->demotion, now_ms);
@@ -183,6 +185,7 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
     struct watched *w = watched_get(d, img, b, now_ms);
     if (!is_heard(d, w, now_ms)) { /* nobody knows what happened meanwhile */
         w->inactive_ms = w->judged_ms = w->sick_ms = now_ms;
+        w->milder_ms = now_ms + wait_ms(d, 1);
         w->relieved_index = NOT_RELIEVED;
         w->log.behind = w->roles.behind = false;
     }
@@ -239,7 +242,7 @@ static struct image_demotion demotion_due(const struct demotions *d, struct watc
     has.fails_over = v->fails_over; /* a leader that answers again shall hand over */
     if (v->kind != DEMOTION_NONE)
         has.partitions = w->folders == 0 ? SLICE_NULL : w->partitions;
-    if ((int8_t)v->kind < has.kind && since_ms < wait_ms(d, 1))
+    if ((int8_t)v->kind < has.kind && now_ms < w->milder_ms)
         return has;
     w->seen.hung = v->hangs;
     if (v->kind == DEMOTION_NONE) {
@@ -250,6 +253,7 @@ static struct image_demotion demotion_due(const struct demotions *d, struct watc
     if (has.kind == DEMOTION_NONE)
         has.count = since_ms < DEMOTION_FORGET_MS ? MIN(has.count, 1000) + 1 : 1;
     w->sick_ms = now_ms;
+    w->milder_ms = now_ms + DEMOTION_WAIT_MS;
     return (struct image_demotion){(int8_t)v->kind, has.count, slice_from_text(v->cause),
                                    has.partitions, v->fails_over};
 }

@@ -4,10 +4,11 @@
  * The demotion is the verdict. Only slowness has to last first. Meanwhile the broker pauses the
  * copying of replicas, which may be the cause.
  *
- * A demotion grows at once. It becomes milder, or spares a folder again, only after
- * DEMOTION_WAIT_MS, or more with long sessions. The broker's wait doubles with each demotion in a
- * row, but for the rest of it a broker that is well counts as slow: it gives way as a leader, and
- * no partition has to do without it. The metadata has the count, so a new controller waits as long.
+ * A demotion grows at once. It becomes milder only DEMOTION_WAIT_MS after its last finding. Its end
+ * waits longer with long sessions, and twice as long with each demotion in a row. For the rest of
+ * that wait a broker that is well counts as slow: it gives way as a leader, and no partition has to
+ * do without it. The metadata has the count, so a new controller waits as long. It also makes no
+ * demotion milder before it can have found the cause again.
  */
 #pragma once
 

@@ -176,6 +176,19 @@ KIT_TEST(a_demotion_lasts_until_a_new_controller_can_have_found_its_cause)
     }
 }
 
+KIT_TEST(a_long_session_keeps_no_recovered_broker_out_of_an_isr_without_a_follower)
+{
+    struct world *w = *state;
+    w->d.session_timeout_ms = 9000;
+    w->of[1].hung_ms = w->now_ms;
+    assert_string_equal(after(w, 13000), "stuck,,");
+    w->of[1].hung_ms = 0;
+    assert_string_equal(after(w, DEMOTION_WAIT_MS - STEP_MS), "stuck,,");
+    assert_string_equal(after(w, STEP_MS), "slow,,");
+    assert_string_equal(after(w, 10000 - STEP_MS), "slow,,");
+    assert_string_equal(after(w, STEP_MS), ",,");
+}
+
 KIT_TEST(a_recovered_broker_that_fails_again_is_demoted_as_before)
 {
     struct world *w = *state;
