@@ -1,0 +1,54 @@
+/* When a demoted broker has a lease. */
+#include "tests/unit/coord/controller/health_kit.h"
+
+static bool has_no_lease(const struct world *w, int32_t id)
+{
+    return w->of[id].advice.lease_age_ms >= w->d.session_timeout_ms;
+}
+
+KIT_TEST(a_demoted_broker_gets_no_new_lease_until_it_knows_it)
+{
+    struct world *w = *state;
+    w->of[3].full = w->of[3].stale = true;
+    for (int64_t ms = 0; ms <= 1000; ms += STEP_MS) {
+        assert_string_equal(after(w, STEP_MS), ",,stuck");
+        assert_int_equal(w->of[3].advice.lease_age_ms, ms);
+    }
+    demotions_begin(&w->d, w->now_ms);
+    pass(w, STEP_MS);
+    assert_true(has_no_lease(w, 3));
+    w->of[3].stale = false;
+    assert_string_equal(after(w, STEP_MS), ",,stuck");
+    assert_int_equal(w->of[3].advice.lease_age_ms, 0);
+}
+
+KIT_TEST(a_broker_that_is_failed_over_loses_its_lease_at_once)
+{
+    struct world *w = *state;
+    w->of[1].cut_ms[3] = w->now_ms;
+    assert_string_equal(after(w, 2000), ",,unreached");
+    w->of[3].stale = true;
+    pass(w, STEP_MS);
+    assert_true(has_no_lease(w, 3));
+}
+
+TEST_WITH(each_demoted_broker_loses_its_lease_before_the_upgrade_is_finished, begin_older, end)
+{
+    struct world *w = *state;
+    w->of[3].full = w->of[3].stale = true;
+    assert_string_equal(after(w, 500), ",,stuck");
+    assert_true(has_no_lease(w, 3));
+}
+
+KIT_TEST(a_broker_that_knows_its_demotion_has_a_lease_although_it_lags)
+{
+    struct world *w = *state;
+    w->of[2].lacked = 1;
+    w->of[3].full = true;
+    assert_string_equal(after(w, 500), ",,stuck");
+    assert_int_equal(w->of[2].advice.lease_age_ms, 0);
+    assert_int_equal(kit_topic(&w->k, "later", 1, 1), ERR_NONE);
+    w->of[3].lacked = 1;
+    pass(w, STEP_MS);
+    assert_int_equal(w->of[3].advice.lease_age_ms, 0);
+}
