@@ -186,8 +186,8 @@ static void outcome_note(struct link *l, int err, const struct broker_hello_resp
         trouble_reports_take(t, l->parts.config, r);
 }
 
-/* The lease must not run out. And each hello reports what was measured at the one before, which is
- * soon too old to be compared. */
+/* The lease must not run out. And the controller compares brokers by their last hellos, so those
+ * are never far apart, and close together while it suspects somebody. */
 static int64_t heartbeat_ms(const struct link *l, const struct broker_hello_response *r)
 {
     int64_t ms = MIN(config_number(l->parts.config, CONFIG_HEARTBEAT_MS),
