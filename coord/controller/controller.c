@@ -752,7 +752,7 @@ void controller_tick(struct controller *c, const struct image *img, int64_t now_
     }
     (void)fence_dead(c, img, now_ms, fx);
     drop_forgotten(c, img, now_ms);
-    overdue_tick(&c->overdue, img, now_ms, fx);
+    overdue_tick(&c->overdue, img, &c->demotions, now_ms, fx);
     if (demotions_tick(&c->demotions, img, now_ms, fx))
         c->rebalance_ms = MIN(c->rebalance_ms, now_ms + REJOIN_MS);
     if (now_ms >= c->balance_ms) {

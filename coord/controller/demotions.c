@@ -204,6 +204,14 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
                                   .lease_age_ms = now_ms - w->leased_ms};
 }
 
+int64_t demotions_silent_ms(const struct demotions *d, int32_t node_id, int64_t now_ms)
+{
+    FOR_EACH (w, d->brokers.items, d->brokers.count)
+        if ((*w)->seen.node_id == node_id)
+            return MAX(now_ms - (*w)->heard_ms, health_still_ms(&(*w)->seen));
+    return now_ms - d->began_ms;
+}
+
 /* --- Commands --- */
 
 /* Slowness counts only if it is seen most of the time, since single measurements scatter. The same

@@ -2,7 +2,7 @@
  * Turns the verdicts of health.h into commands. Pure.
  *
  * The demotion is the verdict. Only slowness has to last first. Meanwhile the broker pauses the
- * copying of replicas, which may be the cause.
+ * copying of replicas and slows down its journal's drain, which may be the cause.
  *
  * A demotion grows at once. It becomes milder only DEMOTION_WAIT_MS after its last finding. Its end
  * waits longer with long sessions, and twice as long with each demotion in a row. For the rest of
@@ -59,6 +59,8 @@ void demotions_deinit(struct demotions *d);
 struct health_advice demotions_hear(struct demotions *d, const struct image *img,
                                     const struct image_broker *b,
                                     const struct health_report *report, int64_t now_ms);
+/* For how long a broker has not been heard, or one of its folders has stood still. */
+int64_t demotions_silent_ms(const struct demotions *d, int32_t node_id, int64_t now_ms);
 /* Proposes DEMOTE_BROKER, and FENCE_BROKER for stale brokers. Returns whether a demotion ends. */
 bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms,
                     struct controller_effects *fx);

@@ -73,6 +73,14 @@ bool health_folder_hangs(const struct health_folder *f, int64_t stall_ms)
     return stood.syncs_ms >= stall_ms || stood.call_ms >= ONE_FILE_STALLS * stall_ms;
 }
 
+int64_t health_still_ms(const struct health_broker *b)
+{
+    int64_t ms = 0;
+    FOR_EACH (f, b->folders, b->folders_count)
+        ms = MAX(ms, stood_of(f).syncs_ms);
+    return ms;
+}
+
 static void stood_extend(struct health_stood *s, struct health_stood other)
 {
     *s = (struct health_stood){MAX(s->syncs_ms, other.syncs_ms), MAX(s->call_ms, other.call_ms)};

@@ -58,20 +58,22 @@ static bool is_overdue(const struct image *img, const struct image_topic *t, int
     return true;
 }
 
-void overdue_tick(struct overdue *o, const struct image *img, int64_t now_ms,
-                  struct controller_effects *fx)
+void overdue_tick(struct overdue *o, const struct image *img, const struct demotions *d,
+                  int64_t now_ms, struct controller_effects *fx)
 {
     if (now_ms < o->looked_ms + OVERDUE_LOOK_MS || (o->index == img->index && o->since.count == 0))
         return;
     struct overdue next = {.looked_ms = now_ms, .index = img->index};
     FOR_EACH (t, img->topics, img->topics_count)
         for (int32_t i = 0; i < (*t)->partitions_count; i++) {
-            if ((*t)->partitions[i].successor < 0)
+            int32_t successor = (*t)->partitions[i].successor;
+            if (successor < 0)
                 continue;
             struct key key = {(*t)->id, i, (*t)->partitions[i].partition_epoch};
             const int64_t *known_ms = map_find(&o->since, MAP_KEY(key));
             int64_t *since_ms = mem_alloc(sizeof(*since_ms));
-            *since_ms = known_ms != NULL ? *known_ms : now_ms;
+            bool follows = demotions_silent_ms(d, successor, now_ms) < OVERDUE_SUCCESSOR_MS;
+            *since_ms = known_ms != NULL && follows ? *known_ms : now_ms;
             map_put(&next.since, MAP_KEY(key), since_ms);
             if (is_overdue(img, *t, i, now_ms - *since_ms))
                 end(img, *t, i, fx);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "coord/controller/controller.h"
+#include "coord/controller/demotions.h"
 #include "proto/base/map.h"
 #include "proto/handover.h"
 
@@ -10,6 +11,9 @@
 /* A slow leader needs a few of its syncs to learn of its successor. But writes wait meanwhile, and
  * a demotion shall cost them less than 5 s. */
 #define OVERDUE_DEMOTED_MS 3000
+/* While a successor gives no sign for so long, the wait is not the leader's fault, and its time
+ * does not run. With the default session, such a successor is fenced by then. */
+#define OVERDUE_SUCCESSOR_MS 1500
 
 /* All zero at first. */
 struct overdue {
@@ -20,5 +24,5 @@ struct overdue {
 
 /* Afterwards it is all zero. */
 void overdue_deinit(struct overdue *o);
-void overdue_tick(struct overdue *o, const struct image *img, int64_t now_ms,
-                  struct controller_effects *fx);
+void overdue_tick(struct overdue *o, const struct image *img, const struct demotions *d,
+                  int64_t now_ms, struct controller_effects *fx);

@@ -23,12 +23,12 @@ enum error_code handover_end(struct apply *a, const struct alter_partition *c)
     if (e.successor < 0 || c->verdict < HANDOVER_READY || c->verdict > HANDOVER_OVERDUE)
         return apply_refuse(a->reason, ERR_INVALID_REQUEST, "The verdict fits no handover");
     bool demoted = demotion_hands_over(e.img, e.topic_id, e.index, e.leader, e.successor);
-    if (c->verdict != HANDOVER_STALLED || image_leader_moves_away(e.p) || demoted)
+    if (c->verdict != HANDOVER_STALLED || image_leader_moves_away(e.p))
         election_force(&e, e.successor);
     e.successor = -1;
-    if (demoted) /* now it may leave the ISR */
+    if (demoted) /* it may leave the ISR now, or else it tries again */
         election_run(&e);
-    partition_store_changed(a, &e, c->topic_id, c->partition);
+    partition_store(a, &e, c->topic_id, c->partition);
     return ERR_NONE;
 }
 

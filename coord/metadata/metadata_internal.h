@@ -102,7 +102,10 @@ void reassignment_settle(struct apply *a, struct uuid topic_id, int32_t index);
 void reassignments_settle(struct apply *a, struct uuid topic_id);
 
 struct election;
-/* Pointers into the image are invalid afterwards. */
+/* These begin a new partition epoch: always, or if the election has changed something. Pointers
+ * into the image are invalid afterwards. */
+void partition_store(struct apply *a, const struct election *e, struct uuid topic_id,
+                     int32_t index);
 void partition_store_changed(struct apply *a, const struct election *e, struct uuid topic_id,
                              int32_t index);
 /* Whether a planned change has to wait for this leader's verdict. */

@@ -12,8 +12,7 @@ static void partition_changed(struct apply *a, struct uuid topic_id, int32_t ind
         a, (struct change){.kind = CHANGE_PARTITION, .topic_id = topic_id, .partition = index});
 }
 
-/* Pointers into the image are invalid afterwards. */
-static void store(struct apply *a, const struct election *e, struct uuid topic_id, int32_t index)
+void partition_store(struct apply *a, const struct election *e, struct uuid topic_id, int32_t index)
 {
     struct image_topic *topic = image_edit_topic(apply_image(a), topic_id);
     election_store(e, &topic->partitions[index]);
@@ -25,7 +24,7 @@ void partition_store_changed(struct apply *a, const struct election *e, struct u
                              int32_t index)
 {
     if (election_changed(e))
-        store(a, e, topic_id, index);
+        partition_store(a, e, topic_id, index);
 }
 
 static bool has_demoted_member(const struct image *img, const struct image_partition *p)
@@ -167,7 +166,7 @@ enum error_code apply_alter_partition(struct apply *a, const struct alter_partit
     election_set_isr(&e, isr, c->isr_count);
     election_run(&e);
     /* Store it even if nothing changed, because the leader waits for a newer partition epoch. */
-    store(a, &e, c->topic_id, c->partition);
+    partition_store(a, &e, c->topic_id, c->partition);
     reassignment_settle(a, c->topic_id, c->partition);
     return ERR_NONE;
 }

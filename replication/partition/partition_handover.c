@@ -50,14 +50,16 @@ void handover_step(struct partition *p, int64_t now_ms, struct partition_effects
     if (!p->state.successor.named || p->role != PARTITION_LEADER || p->proposed)
         return;
     enum handover_verdict verdict = judge(p, now_ms);
+    /* A stop gives up by itself. Its time does not begin anew, so it would say so in each epoch. */
+    if (verdict == HANDOVER_WAITS || (verdict == HANDOVER_STALLED && p->leaving))
+        return;
     if (verdict == HANDOVER_STALLED)
         LOG_WARN("the next leader has not fetched all in time",
                  "topic=%s partition=%d successor=%d missing=%lld waited_ms=%lld then=\"%s\"",
                  p->topic, p->index, p->state.successor.node_id, (long long)p->handover.missing,
                  (long long)(now_ms - p->handover.began_ms),
-                 p->state.successor.needed ? "it leads anyway" : "the election is called off");
-    if (verdict != HANDOVER_WAITS)
-        isr_propose_verdict(p, verdict, now_ms, fx);
+                 p->state.successor.needed ? "it leads anyway" : "the handover is called off");
+    isr_propose_verdict(p, verdict, now_ms, fx);
 }
 
 enum handover_verdict partition_leave(struct partition *p, int64_t now_ms)

@@ -20,8 +20,8 @@
 
 #include "replication/partition/partition.h"
 
-/* How long the leader waits without any progress. An election is then called off, which loses
- * nothing. A stop or a move goes on, so it waits longer. */
+/* How long the leader waits without any progress. The handover is then called off, which loses
+ * nothing, and a demoted leader begins another. A stop or a move goes on, so it waits longer. */
 #define HANDOVER_STALL_MS        4000
 #define HANDOVER_NEEDED_STALL_MS 10000
 

@@ -264,8 +264,12 @@ static void steps_try(struct walk *w)
     }
     if (s->successor >= 0) {
         hand_over(w, HANDOVER_STALLED);
-        expect(w, w->now.leader == s->successor || s->of[s->leader] == WELL,
-               "a demoted leader does not call a handover off");
+        expect(w, w->now.leader == s->leader, "a successor that fetches nothing does not lead");
+        expect(w, w->now.successor >= 0 || s->of[s->leader] == WELL,
+               "a demoted leader tries again");
+        arrive(w);
+        hand_over(w, HANDOVER_OVERDUE);
+        expect(w, w->now.leader == s->successor, "a leader that does not tell is replaced");
         arrive(w);
     }
 }

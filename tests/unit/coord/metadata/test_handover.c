@@ -125,11 +125,48 @@ TEST(a_canceled_move_hands_back)
     kit_deinit(&k);
 }
 
+enum successor { FOLLOWS, IS_SILENT, HANGS };
+
+struct watch {
+    struct overdue o;
+    struct demotions d;
+    int64_t now_ms;
+};
+
+/* Broker 2 is the successor. Returns after how long the controller has elected it, or -1. */
+static int64_t watch_for(struct watch *w, struct kit *k, enum successor successor, int64_t ms)
+{
+    struct controller_effects fx = {0};
+    int64_t began_ms = w->now_ms;
+    w->d.session_timeout_ms = 90000;
+    while (fx.commands.count == 0 && w->now_ms < began_ms + ms) {
+        const struct image *img = kit_image(k);
+        w->now_ms += 50;
+        int64_t hung_ms = successor == HANGS ? w->now_ms - began_ms : 0;
+        struct health_folder f = {.stalled_ms = hung_ms, .sync_age_ms = hung_ms};
+        struct health_report r = {.folders = &f, .folders_count = 1};
+        if (successor != IS_SILENT)
+            (void)demotions_hear(&w->d, img, image_find_broker(img, 2), &r, w->now_ms);
+        overdue_tick(&w->o, img, &w->d, w->now_ms, &fx);
+    }
+    FOR_EACH (command, fx.commands.items, fx.commands.count)
+        assert_int_equal(kit_run(k, command), ERR_NONE);
+    controller_effects_deinit(&fx);
+    return kit_partition(k, "t", 0)->leader == 2 ? w->now_ms - began_ms : -1;
+}
+
+static void expect_replaced(struct watch *w, struct kit *k, int64_t wait_ms)
+{
+    assert_in_range(watch_for(w, k, FOLLOWS, 2 * wait_ms), wait_ms, wait_ms + OVERDUE_LOOK_MS);
+    EXPECT(k, 2, -1, 2, 1, 3);
+    overdue_deinit(&w->o);
+    demotions_deinit(&w->d);
+    kit_deinit(k);
+}
+
 static void expect_replaced_after(int64_t wait_ms, bool has_queue)
 {
     struct kit k;
-    struct overdue o = {0};
-    struct controller_effects fx = {0};
     begin(&k, LEVEL_NOW);
     if (has_queue) {
         struct command_share share = {.topic_id = image_find_topic(kit_image(&k), SLICE("t"))->id};
@@ -138,34 +175,45 @@ static void expect_replaced_after(int64_t wait_ms, bool has_queue)
         assert_int_equal(KIT_RUN(&k, put_shares, &c), ERR_NONE);
     }
     elect(&k);
-    for (int64_t ms = 0; ms < wait_ms; ms += 50)
-        overdue_tick(&o, kit_image(&k), ms, &fx);
-    assert_int_equal(fx.commands.count, 0);
-    overdue_tick(&o, kit_image(&k), wait_ms + OVERDUE_LOOK_MS, &fx);
-    assert_int_equal(fx.commands.count, 1);
-    assert_int_equal(kit_run(&k, fx.commands.items), ERR_NONE);
-    EXPECT(&k, 2, -1, 2, 1, 3);
-    controller_effects_deinit(&fx);
-    overdue_deinit(&o);
-    kit_deinit(&k);
+    expect_replaced(&(struct watch){0}, &k, wait_ms);
+}
+
+static void begin_demoted(struct kit *k)
+{
+    begin(k, LEVEL_NOW);
+    struct demote_broker c = {kit_broker(1), {.kind = DEMOTION_SLOW}};
+    assert_int_equal(KIT_RUN(k, demote_broker, &c), ERR_NONE);
 }
 
 TEST(a_demoted_leader_has_only_a_short_time)
 {
     struct kit k;
-    struct overdue o = {0};
-    struct controller_effects fx = {0};
-    begin(&k, LEVEL_NOW);
-    struct demote_broker c = {kit_broker(1), {.kind = DEMOTION_SLOW}};
-    assert_int_equal(KIT_RUN(&k, demote_broker, &c), ERR_NONE);
-    int64_t ms = 0;
-    while (fx.commands.count == 0)
-        overdue_tick(&o, kit_image(&k), ms += 50, &fx);
-    assert_in_range(ms, OVERDUE_DEMOTED_MS, OVERDUE_DEMOTED_MS + 2 * OVERDUE_LOOK_MS);
-    assert_int_equal(kit_run(&k, fx.commands.items), ERR_NONE);
-    assert_int_equal(kit_partition(&k, "t", 0)->leader, 2);
-    controller_effects_deinit(&fx);
-    overdue_deinit(&o);
+    begin_demoted(&k);
+    expect_replaced(&(struct watch){0}, &k, OVERDUE_DEMOTED_MS);
+}
+
+TEST(the_time_of_a_leader_begins_anew_when_its_successor_returns)
+{
+    for (enum successor failed = IS_SILENT; failed <= HANGS; failed++) {
+        struct kit k;
+        struct watch w = {0};
+        begin_demoted(&k);
+        assert_int_equal(watch_for(&w, &k, FOLLOWS, 1000), -1);
+        assert_int_equal(watch_for(&w, &k, failed, 60000), -1);
+        expect_replaced(&w, &k, OVERDUE_DEMOTED_MS);
+    }
+}
+
+TEST(a_demoted_leader_tries_again_if_its_successor_fetches_nothing)
+{
+    struct kit k;
+    begin_demoted(&k);
+    struct alter_partition late = verdict_of(&k, HANDOVER_OVERDUE);
+    assert_int_equal(tell(&k, HANDOVER_STALLED), ERR_NONE);
+    EXPECT(&k, 1, 2, 2, 1, 3);
+    assert_int_equal(KIT_RUN(&k, alter_partition, &late), ERR_INVALID_UPDATE_VERSION);
+    assert_int_equal(KIT_FENCE(&k, 2), ERR_NONE);
+    EXPECT(&k, 1, 3, 2, 1, 3);
     kit_deinit(&k);
 }
 

@@ -1,0 +1,87 @@
+"""A slow leader hands over while its successor fails, and nobody has noticed that yet."""
+import time
+
+import pytest
+
+from judge import ONE_HARM_S
+from millrace_cluster import until
+from model import HANGS_IN_CHANGES, HANGS_NEVER, MODEL, MS
+from raw import api
+from raw.records import batch, batches
+
+
+def harm_set(cluster, kind, node, on):
+    if kind == "freeze":
+        cluster.disk(node).hangs = HANGS_IN_CHANGES if on else HANGS_NEVER
+    else:
+        for other in set(cluster.ids()) - {node}:
+            MODEL.links[other][node].is_cut = on
+
+
+def values_of(cluster, topic):
+    with cluster.connect(cluster.leader(topic)) as conn:
+        found = api.fetch(conn, [(topic, 0, 0)]).partitions[0]
+    return [value for each in batches(found.records) for value in each.values()]
+
+
+@pytest.fixture(params=[(250, 1500), (2000, 9000)], ids=["default", "kafka"])
+def settings(request):
+    heartbeat_ms, session_ms = request.param
+    return {"broker_heartbeat_interval_ms": heartbeat_ms, "broker_session_timeout_ms": session_ms,
+            "auto_balance": "false"}
+
+
+def roles(cluster):
+    """A leader, its successor, and the controller."""
+    third = cluster.controller()
+    return *sorted(set(cluster.ids()) - {third}), third
+
+
+def begin_handover(cluster, kind, replicas):
+    """Returns the replicas. The leader has a record that its successor lacks."""
+    leader, successor, third = roles(cluster)
+    cluster.create_on("t", [leader, successor, third][:replicas], min_insync_replicas="1")
+    cluster.write("t", [b"before"])
+    cluster.disk(leader).sync_ns = 200 * MS  # so it learns late of its demotion
+    until(lambda: "demoting a broker" in cluster.log(third), what="the demotion", pause_s=0.02)
+    harm_set(cluster, kind, successor, True)
+    with cluster.connect(leader) as conn:
+        assert api.produce(conn, "t", batch([b"acks=1"]), acks=1).error == 0
+    return leader, successor, third
+
+
+@pytest.mark.parametrize("replicas", [2, 3])
+@pytest.mark.parametrize("kind", ["deaf", "freeze"])
+def test_nothing_is_lost_if_the_successor_returns(cluster, settings, kind, replicas):
+    leader, successor, third = begin_handover(cluster, kind, replicas)
+    time.sleep(0.7 * settings["broker_session_timeout_ms"] / 1000)
+    harm_set(cluster, kind, successor, False)
+    cluster.await_leader("t", node=third, other_than=leader)
+    cluster.settle()
+    cluster.write("t", [b"after"])
+    assert values_of(cluster, "t") == [b"before", b"acks=1", b"after"]
+
+
+@pytest.mark.parametrize("kind", ["deaf", "freeze"])
+def test_the_third_replica_takes_over_if_the_successor_stays_away(cluster, kind):
+    leader, _, third = begin_handover(cluster, kind, 3)
+    cluster.await_leader("t", node=third, other_than=leader)
+    found = cluster.partition("t", node=third)
+    assert (found.leader, found.epoch) == (third, 1)
+
+
+def test_a_stop_meanwhile_does_not_flood_the_metadata(make_cluster):
+    cluster = make_cluster(3, broker_session_timeout_ms=30_000, auto_balance="false")
+    leader, _, _ = begin_handover(cluster, "deaf", 3)
+    cluster.stop(leader)
+    assert cluster.log(leader).count("has not fetched all in time") <= 1
+
+
+def test_a_long_session_gives_no_time_to_a_leader_that_cannot_hand_over(make_cluster):
+    cluster = make_cluster(3, broker_session_timeout_ms=30_000, log_dir_reserve_bytes=0)
+    leader, successor, third = roles(cluster)
+    cluster.create_on("t", [leader, successor, third])
+    cluster.disk(leader).capacity_bytes = 1
+    with cluster.connect(leader) as conn:
+        assert api.produce(conn, "t", batch([bytes(100_000)]), acks=1).error != 0
+    cluster.await_leader("t", node=third, other_than=leader, timeout_s=ONE_HARM_S)
