@@ -22,11 +22,11 @@ struct drain {
     VEC(pthread_t) threads;
     struct rest *waiting; /* is cut when the last segment is synced; may be NULL */
     atomic_size_t next, done;
-    atomic_bool hurries;
+    atomic_int width, numbers; /* a thread works while its number is below the width */
     atomic_bool awaited; /* somebody needs its end, so it does not pause; any thread sets it */
 };
 
-/* Starts threads until `threads` of them work on it. Returns false if none could be started. */
+/* Lets so many threads work on it. Any others stand by. Returns false if none could be started. */
 bool drain_help(struct drain *d, int threads);
 bool drain_is_done(const struct drain *d);
 /* Syncs what is left, with the help of `threads`. 0 or -errno, which passes (fs.h) only if

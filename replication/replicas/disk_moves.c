@@ -671,7 +671,7 @@ static void rest_by_rate(struct mover *m)
         if (atomic_load(&m->bytes_per_second) != rate || rest_for(&m->rest, MIN(left_ms, LOOK_MS)))
             break;
     m->pause_us = 0;
-    while (atomic_load(&m->replicas->moves_paused) && !rest_for(&m->rest, LOOK_MS))
+    while (atomic_load(&m->replicas->yields) && !rest_for(&m->rest, LOOK_MS))
         continue;
 }
 
@@ -729,11 +729,6 @@ void replicas_set_move_rate(struct replicas *rs, int64_t bytes_per_second)
 {
     if (rs->mover != NULL)
         atomic_store(&rs->mover->bytes_per_second, bytes_per_second);
-}
-
-void replicas_pause_moves(struct replicas *rs, bool paused)
-{
-    atomic_store(&rs->moves_paused, paused);
 }
 
 void mover_stop(struct mover *m)

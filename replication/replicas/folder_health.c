@@ -55,6 +55,11 @@ void replicas_folder_avoid(struct replicas *rs, int index, bool avoided)
     rs->dirs[index].avoided = avoided;
 }
 
+void replicas_yield(struct replicas *rs, bool yields)
+{
+    atomic_store(&rs->yields, yields);
+}
+
 void replicas_end_pacing(struct replicas *rs)
 {
     FOR_EACH (dir, rs->dirs, rs->dirs_count)

@@ -12,8 +12,9 @@ struct folder_health replicas_folder_health(struct replicas *rs, int index);
 void replicas_folder_probe(struct replicas *rs, int index);
 /* New replicas go to an avoided folder only if there is no other. */
 void replicas_folder_avoid(struct replicas *rs, int index, bool avoided);
-/* While this is set, no replica is copied to another log folder. */
-void replicas_pause_moves(struct replicas *rs, bool paused);
+/* While this is set, the node's own work leaves the disks alone as far as it can. No replica is
+ * copied to another log folder, and from its next commit a journal's drain has only one thread. */
+void replicas_yield(struct replicas *rs, bool yields);
 /* For a stop, when no client waits any more: background work no longer takes turns. */
 void replicas_end_pacing(struct replicas *rs);
 /* Names the folder's replicas, also those that are offline. No lock is held during each(). */

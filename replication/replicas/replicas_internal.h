@@ -200,7 +200,7 @@ struct replicas {
     pthread_t background;
     struct rest rest;                 /* pauses of the background thread */
     struct mover *mover;              /* NULL: there is only one log folder */
-    _Atomic bool moves_paused;        /* replicas_pause_moves() */
+    _Atomic bool yields;              /* replicas_yield() */
     _Atomic int64_t removes_until_ms; /* remover.c; 0: no limit */
     struct work_queue *measurer;      /* runs strays_measure() */
     /* Guarded by lock. Log folders for replicas that do not exist yet: struct replica_key -> index

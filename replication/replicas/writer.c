@@ -193,7 +193,8 @@ static int64_t drains_keep(struct writer *w)
     }
     if (atomic_load(&w->hurried)) /* the next drain cannot begin before this one has ended */
         atomic_store(&w->drain.awaited, true);
-    if (!drain_help(&w->drain, journal_drainers(w->journal)))
+    bool yields = atomic_load(&w->dir->owner->yields);
+    if (!drain_help(&w->drain, yields ? 1 : journal_drainers(w->journal)))
         drain_end(w);
     return IDLE_MS;
 }

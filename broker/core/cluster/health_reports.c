@@ -164,7 +164,7 @@ bool health_reports_take(struct health_reports *h, const struct broker_hello_res
     bool changed = h->advice.folders != (uint64_t)r->sick_folders;
     h->advice = (struct health_advice){.measure = r->measure, .folders = (uint64_t)r->sick_folders};
     replica_throttle_pause(h->parts->throttle, r->pauses_copying);
-    replicas_pause_moves(h->parts->replicas, r->pauses_copying);
+    replicas_yield(h->parts->replicas, r->pauses_copying);
     for (int i = 0; i < folders_count(h); i++)
         replicas_folder_avoid(h->parts->replicas, i,
                               (h->advice.folders & health_folder_bit(i)) != 0);

@@ -8,6 +8,7 @@ import urllib.request
 import pytest
 
 from commands import command, run_at
+from hardware import HARDWARE
 from judge import ONE_HARM_S
 from load import Load
 from messages import ask
@@ -245,6 +246,33 @@ def test_a_move_that_fills_the_queue_of_a_disk_demotes_nobody(cluster):
             topics=[{"name": topic, "partitions": moves}])
     cluster.await_isr(topic, 2, 30)
     assert not logged(cluster, DEMOTED)
+
+
+def test_a_journal_that_fills_the_queue_of_a_disk_demotes_nobody(make_cluster):
+    """It is half full soon, and then many threads sync the segments of all its partitions."""
+    cluster = make_cluster(3, log_journal_bytes=2 << 20, log_journal_after_flushes=1,
+                           auto_balance="false")
+    node, _ = plain_brokers(cluster)
+    topic = cluster.create_on("wide", *[[node]] * 300, min_insync_replicas="1")
+    for each in cluster.ids():
+        HARDWARE["spinning"].apply_to_disk(cluster.disk(each))
+    with cluster.connect(node) as conn:
+        for number in range(600):
+            assert api.produce(conn, topic, batch([b"x"]), partition=number % 300).error == 0
+    assert logged(cluster, "journal begun") and not logged(cluster, DEMOTED)
+
+
+def test_a_drain_ends_although_faster_brokers_make_the_old_ones_look_slow(cluster):
+    old = cluster.ids()
+    with busy(cluster):
+        slow_down(cluster, old, 40)
+        for _ in range(4):
+            cluster.run("add")
+        until(lambda: all(logged(cluster, rf"{DEMOTED} node_id={node}\b") for node in old), 30,
+              "the demotions", pause_s=0.5)
+        drained = run_at(cluster.address(4), "cluster", "drain", old[0])
+        assert drained.returncode == 0, drained.stderr
+        assert all(old[0] not in p.replicas for p in partitions(cluster, "busy"))
 
 
 def test_a_restart_waits_for_a_slow_replica_only_until_it_has_caught_up(cluster):
