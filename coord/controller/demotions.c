@@ -208,7 +208,7 @@ int64_t demotions_silent_ms(const struct demotions *d, int32_t node_id, int64_t 
 {
     FOR_EACH (w, d->brokers.items, d->brokers.count)
         if ((*w)->seen.node_id == node_id)
-            return MAX(now_ms - (*w)->heard_ms, health_still_ms(&(*w)->seen));
+            return MAX(now_ms - (*w)->heard_ms, health_still_ms(&(*w)->seen, (*w)->folders));
     return now_ms - d->began_ms;
 }
 

@@ -59,7 +59,8 @@ void demotions_deinit(struct demotions *d);
 struct health_advice demotions_hear(struct demotions *d, const struct image *img,
                                     const struct image_broker *b,
                                     const struct health_report *report, int64_t now_ms);
-/* For how long a broker has not been heard, or one of its folders has stood still. */
+/* For how long a broker has not been heard, or one of its folders has stood still. A folder that is
+ * demoted alone does not count. */
 int64_t demotions_silent_ms(const struct demotions *d, int32_t node_id, int64_t now_ms);
 /* Proposes DEMOTE_BROKER, and FENCE_BROKER for stale brokers. Returns whether a demotion ends. */
 bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms,

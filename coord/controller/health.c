@@ -73,11 +73,12 @@ bool health_folder_hangs(const struct health_folder *f, int64_t stall_ms)
     return stood.syncs_ms >= stall_ms || stood.call_ms >= ONE_FILE_STALLS * stall_ms;
 }
 
-int64_t health_still_ms(const struct health_broker *b)
+int64_t health_still_ms(const struct health_broker *b, uint64_t except)
 {
     int64_t ms = 0;
     FOR_EACH (f, b->folders, b->folders_count)
-        ms = MAX(ms, stood_of(f).syncs_ms);
+        if ((except & health_folder_bit((int)(f - b->folders))) == 0)
+            ms = MAX(ms, stood_of(f).syncs_ms);
     return ms;
 }
 

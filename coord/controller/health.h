@@ -100,8 +100,8 @@ static inline uint64_t health_folder_bit(int index)
 /* What stands still for this time is broken. A dead broker is fenced before that. */
 int64_t health_stall_ms(int64_t session_timeout_ms);
 bool health_folder_hangs(const struct health_folder *f, int64_t stall_ms);
-/* For how long one of its folders has had work, and has ended no sync. */
-int64_t health_still_ms(const struct health_broker *b);
+/* For how long one of its folders, but none in `except`, has had work and has ended no sync. */
+int64_t health_still_ms(const struct health_broker *b, uint64_t except);
 /* Call it whenever a folder is measured. */
 void health_standstill_note(struct health_standstill *s, const struct health_folder *f,
                             int64_t stall_ms, int64_t now_ms);

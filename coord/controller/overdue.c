@@ -12,6 +12,11 @@ struct key {
     int32_t partition, partition_epoch;
 };
 
+struct waits {
+    int64_t since_ms;
+    int64_t follows_ms; /* the successor has not been silent since */
+};
+
 void overdue_deinit(struct overdue *o)
 {
     MAP_FOR_EACH (entry, &o->since)
@@ -43,11 +48,13 @@ static void end(const struct image *img, const struct image_topic *t, int32_t in
 }
 
 static bool is_overdue(const struct image *img, const struct image_topic *t, int32_t index,
-                       int64_t waited_ms)
+                       struct waits waits, int64_t now_ms)
 {
     const struct image_partition *p = &t->partitions[index];
-    if (demotion_hands_over(img, t->id, index, p->leader, p->successor))
-        return waited_ms >= OVERDUE_DEMOTED_MS;
+    if (demotion_hands_over(img, t->id, index, p->leader, p->successor) &&
+        now_ms - waits.follows_ms >= OVERDUE_DEMOTED_MS)
+        return true;
+    int64_t waited_ms = now_ms - waits.since_ms;
     int count;
     const struct image_share *rows = image_shares(img, &count);
     if (waited_ms < OVERDUE_MS)
@@ -70,12 +77,13 @@ void overdue_tick(struct overdue *o, const struct image *img, const struct demot
             if (successor < 0)
                 continue;
             struct key key = {(*t)->id, i, (*t)->partitions[i].partition_epoch};
-            const int64_t *known_ms = map_find(&o->since, MAP_KEY(key));
-            int64_t *since_ms = mem_alloc(sizeof(*since_ms));
-            bool follows = demotions_silent_ms(d, successor, now_ms) < OVERDUE_SUCCESSOR_MS;
-            *since_ms = known_ms != NULL && follows ? *known_ms : now_ms;
-            map_put(&next.since, MAP_KEY(key), since_ms);
-            if (is_overdue(img, *t, i, now_ms - *since_ms))
+            const struct waits *known = map_find(&o->since, MAP_KEY(key));
+            struct waits *waits = mem_alloc(sizeof(*waits));
+            *waits = known != NULL ? *known : (struct waits){now_ms, now_ms};
+            if (demotions_silent_ms(d, successor, now_ms) >= OVERDUE_SUCCESSOR_MS)
+                waits->follows_ms = now_ms;
+            map_put(&next.since, MAP_KEY(key), waits);
+            if (is_overdue(img, *t, i, *waits, now_ms))
                 end(img, *t, i, fx);
         }
     overdue_deinit(o);

@@ -11,8 +11,8 @@
 /* A slow leader needs a few of its syncs to learn of its successor. But writes wait meanwhile, and
  * a demotion shall cost them less than 5 s. */
 #define OVERDUE_DEMOTED_MS 3000
-/* While a successor gives no sign for so long, the wait is not the leader's fault, and its time
- * does not run. With the default session, such a successor is fenced by then. */
+/* That short time begins anew while the successor has been silent for so long, because the wait is
+ * then not the leader's fault. With the default session, it is fenced by then. */
 #define OVERDUE_SUCCESSOR_MS 1500
 
 /* All zero at first. */

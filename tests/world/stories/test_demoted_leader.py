@@ -5,7 +5,7 @@ import pytest
 
 from judge import ONE_HARM_S
 from millrace_cluster import until
-from model import HANGS_IN_CHANGES, HANGS_NEVER, MODEL, MS
+from model import HANGS_IN_CHANGES, HANGS_IN_SYNCS, HANGS_NEVER, MODEL, MS
 from raw import api
 from raw.records import batch, batches
 
@@ -77,10 +77,19 @@ def test_a_stop_meanwhile_does_not_flood_the_metadata(make_cluster):
     assert cluster.log(leader).count("has not fetched all in time") <= 1
 
 
-def test_a_long_session_gives_no_time_to_a_leader_that_cannot_hand_over(make_cluster):
-    cluster = make_cluster(3, broker_session_timeout_ms=30_000, log_dir_reserve_bytes=0)
+@pytest.mark.parametrize("other_folder", [HANGS_NEVER, HANGS_IN_SYNCS], ids=["works", "hangs"])
+def test_a_long_session_gives_no_time_to_a_leader_that_cannot_hand_over(make_cluster, other_folder):
+    cluster = make_cluster(0, broker_session_timeout_ms=30_000, log_dir_reserve_bytes=0)
+    cluster.disks = 2
+    cluster.up(3)
     leader, successor, third = roles(cluster)
     cluster.create_on("t", [leader, successor, third])
+    cluster.create_on("other", [successor], min_insync_replicas="1")
+    assert (cluster.data(successor, 1) / "other-0").exists()
+    cluster.disk(successor, 1).hangs = other_folder
+    with cluster.connect(successor) as conn:
+        assert api.produce(conn, "other", batch([b"a record"]), acks=1).error == 0
+    time.sleep(10)
     cluster.disk(leader).capacity_bytes = 1
     with cluster.connect(leader) as conn:
         assert api.produce(conn, "t", batch([bytes(100_000)]), acks=1).error != 0

@@ -155,13 +155,18 @@ static int64_t watch_for(struct watch *w, struct kit *k, enum successor successo
     return kit_partition(k, "t", 0)->leader == 2 ? w->now_ms - began_ms : -1;
 }
 
+static void watch_end(struct watch *w, struct kit *k)
+{
+    overdue_deinit(&w->o);
+    demotions_deinit(&w->d);
+    kit_deinit(k);
+}
+
 static void expect_replaced(struct watch *w, struct kit *k, int64_t wait_ms)
 {
     assert_in_range(watch_for(w, k, FOLLOWS, 2 * wait_ms), wait_ms, wait_ms + OVERDUE_LOOK_MS);
     EXPECT(k, 2, -1, 2, 1, 3);
-    overdue_deinit(&w->o);
-    demotions_deinit(&w->d);
-    kit_deinit(k);
+    watch_end(w, k);
 }
 
 static void expect_replaced_after(int64_t wait_ms, bool has_queue)
@@ -199,8 +204,25 @@ TEST(the_time_of_a_leader_begins_anew_when_its_successor_returns)
         struct watch w = {0};
         begin_demoted(&k);
         assert_int_equal(watch_for(&w, &k, FOLLOWS, 1000), -1);
-        assert_int_equal(watch_for(&w, &k, failed, 60000), -1);
+        assert_int_equal(watch_for(&w, &k, failed, 20000), -1);
         expect_replaced(&w, &k, OVERDUE_DEMOTED_MS);
+    }
+}
+
+TEST(a_leader_that_never_tells_is_replaced_whatever_its_successor_does)
+{
+    for (int way = 0; way < 4; way++) {
+        struct kit k;
+        struct watch w = {0};
+        if (way < 2) {
+            begin_demoted(&k);
+        } else {
+            begin(&k, LEVEL_NOW);
+            elect(&k);
+        }
+        assert_in_range(watch_for(&w, &k, way % 2 ? IS_SILENT : HANGS, 2 * OVERDUE_MS), OVERDUE_MS,
+                        OVERDUE_MS + OVERDUE_LOOK_MS);
+        watch_end(&w, &k);
     }
 }
 
