@@ -29,11 +29,11 @@ def _topic_error(answer: Reader) -> int:
 
 
 class Admin(Client):
-    """Raises a setting, adds quotas for clients that do not exist, and has at most one topic."""
+    """Raises a setting, adds quotas for absent clients, and creates and deletes topics."""
 
-    def __init__(self, shared: Shared, changes: Changes, replicas: int) -> None:
+    def __init__(self, shared: Shared, changes: Changes, replicas: int, repeats: bool) -> None:
         super().__init__(shared, "admin")
-        self.changes, self.replicas = changes, replicas
+        self.changes, self.replicas, self.repeats = changes, replicas, repeats
 
     def work(self) -> None:
         number, topic = 0, ""
@@ -88,10 +88,11 @@ class Admin(Client):
         error = self._try(DELETE_TOPICS, body, _topic_error, {errors.UNKNOWN_TOPIC_OR_PARTITION})
         if error is None:
             self.changes.topics.pop(topic, None)
-        elif not error:
+            return topic if self.repeats else ""
+        if not error:
             self.changes.topics[topic] = False
         # A broker that is behind does not know the topic, though it exists.
-        return topic if error is None or self.changes.topics.get(topic) else ""
+        return topic if self.changes.topics.get(topic) else ""
 
 
 class MetadataReader(Client):

@@ -52,6 +52,7 @@ class ClientPlan:
     kinds: tuple[str, ...] = KINDS
     topic_settings: dict[str, str] = field(default_factory=dict)
     has_damage: bool = False  # a file may be damaged, so consumers fetch a damaged batch again
+    repeats_deletions: bool = True  # of a topic, while the first may still take effect
 
 
 class Clients:
@@ -72,7 +73,8 @@ class Clients:
         self._groups: list[Group] = []
         self._queue = Queue("workers")
         self._changes = Changes()
-        self._writers.append(Admin(self._shared, self._changes, plan.replicas))
+        self._writers.append(Admin(self._shared, self._changes, plan.replicas,
+                                   plan.repeats_deletions))
         self._add_plain_clients()
         if {"transactions", "classic_group", "consumer_group", "queue"} & set(plan.kinds):
             self._add_job_clients()
