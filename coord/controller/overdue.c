@@ -13,8 +13,8 @@ struct key {
 };
 
 struct waits {
-    int64_t since_ms;
-    int64_t follows_ms; /* the successor has not been silent since */
+    int64_t since_ms;   /* when the handover was first seen */
+    int64_t follows_ms; /* the same, or when its successor was last silent */
 };
 
 void overdue_deinit(struct overdue *o)

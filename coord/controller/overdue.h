@@ -17,7 +17,7 @@
 
 /* All zero at first. */
 struct overdue {
-    struct map since; /* a partition in one partition epoch -> when it was first seen */
+    struct map since; /* a partition in one partition epoch -> struct waits */
     int64_t looked_ms;
     int64_t index; /* of the image at the last look */
 };

@@ -5,6 +5,9 @@
  *
  * Failover does not wait for that: any other change of leader ends the handover, and so does a
  * successor that may not lead any more (elect.c). A move then begins another one if it needs to.
+ *
+ * If the successor has stalled, only a move elects it. A demoted leader tries again, in a new
+ * partition epoch.
  */
 #include "coord/image/level.h"
 #include "coord/metadata/elect.h"
