@@ -343,15 +343,22 @@ static void drain_later(struct journal *j, struct segment *seg)
     vec_push(&j->next.segments, (struct drained){.seg = seg});
 }
 
-/* Whether the block can grow by `size` bytes that come from this segment. */
-static bool has_room(struct journal *j, const struct segment *seg, size_t size)
+/* The limit keeps unsynced files from piling up. A flush that closes a segment is spared: that file
+ * will cost one sync, and the flush without the journal would need five. */
+static bool has_too_many(const struct journal *j, const struct log_flush *flush)
+{
+    const struct segment *seg = flush->segments[0];
+    return j->place.segments_max > 0 && j->next.segments.count >= j->place.segments_max &&
+           flush->segments_count == 1 && seg->drain != j->drains;
+}
+
+/* Whether the block can grow by `size` bytes that come from this flush. */
+static bool has_room(struct journal *j, const struct log_flush *flush, size_t size)
 {
     size += MAX(j->block.size, (size_t)JOURNAL_BLOCK_HEAD_SIZE);
     if (j->commit.error != 0 || size > JOURNAL_BLOCK_BYTES_MAX)
         return false;
-    bool too_many = j->place.segments_max > 0 && j->next.segments.count >= j->place.segments_max &&
-                    seg->drain != j->drains;
-    if (!too_many && ring_place(&j->ring, (int64_t)size) >= 0)
+    if (!has_too_many(j, flush) && ring_place(&j->ring, (int64_t)size) >= 0)
         return true;
     atomic_fetch_add(&j->counts->of[JOURNAL_REFUSALS], 1);
     return false;
@@ -365,7 +372,7 @@ static bool changes_add(struct journal *j, const struct log_flush *flush)
     size_t size = 0;
     FOR_EACH (entry, entries, count)
         size += journal_entry_size(entry);
-    if (!has_room(j, flush->segments[last - 1], size))
+    if (!has_room(j, flush, size))
         return false;
     for (int i = 0; i < last; i++)
         if (entries[i].batches.size > 0 && !batches_add(j, flush->segments[i], &entries[i]))
@@ -382,7 +389,7 @@ static bool end_add(struct journal *j, const struct log_flush *flush)
 {
     struct segment *seg = flush->segments[0];
     struct journal_entry entry = entry_of(flush);
-    if (!has_room(j, seg, journal_entry_size(&entry)) || !batches_add(j, seg, &entry))
+    if (!has_room(j, flush, journal_entry_size(&entry)) || !batches_add(j, seg, &entry))
         return false;
     if (j->fullest == NULL || seg->piled_bytes > j->fullest->piled_bytes)
         j->fullest = seg;

@@ -21,7 +21,8 @@ struct journal_place {
     const char *dir;
     int32_t unit; /* JOURNAL_UNIT; less in simulations */
     int threads;  /* that help to sync the segments at a start and a stop; 0 in simulations */
-    /* Unsynced files stay open, or have to be synced by whoever opens another one. 0: no limit. */
+    /* Unsynced files stay open, or have to be synced by whoever opens another one. Only a flush
+     * that closes a segment may exceed this. 0: no limit. */
     size_t segments_max;
     /* Notes durably, outside the journal, that the folder relies on the journal `id`; 0: on none.
      * Returns 0 or -errno. */

@@ -12,7 +12,7 @@ from clients import ClientPlan
 from hardware import HARDWARE
 from judge import ONE_HARM_S
 from nodes import Programs
-from plan import WHILE_WORK_LASTS, Act, Step, draw_usual
+from plan import EVERYBODY, WHILE_WORK_LASTS, Act, Step, draw_usual
 from play import Play
 
 LASTS_S = 12
@@ -83,6 +83,22 @@ def test_slow_disk_that_must_stay_in_sync_and_has_no_journal_yet(request, monkey
     begun, = re.findall(r"T00:(\S+)Z .* journal begun",
                         play.cluster.nodes[harm.node].log.read_text())
     assert begun > play.story.clock(harm.began_at)
+
+
+@pytest.mark.parametrize("threads, files", [(1, 8), (1, 32), (32, 8)])
+def test_slow_disks_with_few_open_files_take_writes_while_all_logs_roll(request, threads, files):
+    """They do one sync at a time. Without the journal, each new segment would need five."""
+    plan = dataclasses.replace(
+        PLAN, hardware="spinning", acts=(Act("slow", (Step("slow", EVERYBODY, 0, 30, 0.8),), 0),),
+        settings={"num.flush.threads": threads, "log.open.files.max": files, "log.roll.ms": 3000,
+                  "log.journal.after.flushes": 16},
+        clients=dataclasses.replace(
+            PLAN.clients, kinds=("idempotent", "acks1", "compacted", "transactions", "queue")))
+    binary = request.config.option.binary
+    play = Play(plan, Programs(binary, binary, {}, lambda node, pid: None))
+    play.run()
+    print(*play.story.lines, sep="\n")
+    assert not play.story.findings
 
 
 def test_follower_catches_up_with_one_flush_thread_and_few_open_files(request):

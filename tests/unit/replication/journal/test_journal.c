@@ -180,6 +180,25 @@ JOURNAL_TEST(half_of_the_open_files_stay_free_of_it)
     replicas_close(rs);
 }
 
+JOURNAL_TEST(a_new_segment_is_taken_beyond_that_limit)
+{
+    disk.options.open_files_max = 4;
+    struct replicas *rs = start();
+    const struct journal_counts *counts = writer_counts(rs, 0);
+    struct replica *r = leader(rs, 1);
+    journaled(rs, leader(rs, 0));
+    int64_t end = journaled(rs, r), entries = counts->of[JOURNAL_ENTRIES];
+    mutex_lock(&r->lock);
+    assert_int_equal(log_roll(partition_log(r->partition), end, 0), ERR_NONE);
+    mutex_unlock(&r->lock);
+    end = acked(rs, r);
+    assert_int_equal(counts->of[JOURNAL_ENTRIES], entries + 1);
+    lose_power(rs);
+    rs = start();
+    assert_whole(rs, 1, end);
+    replicas_close(rs);
+}
+
 static int is_ours(void *arg, const char *name)
 {
     (void)arg;
