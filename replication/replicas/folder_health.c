@@ -19,6 +19,16 @@ struct folder_health replicas_folder_health(struct replicas *rs, int index)
     return health;
 }
 
+int64_t replicas_slowest_sync_us(struct replicas *rs)
+{
+    int64_t slowest_us = 0, now_us = clock_monotonic_us();
+    FOR_EACH (dir, rs->dirs, rs->dirs_count) {
+        int64_t us = dir->failed ? 0 : meter_recent_us(&dir->disk.meter, now_us);
+        slowest_us = MAX(slowest_us, us);
+    }
+    return slowest_us;
+}
+
 struct folder_syncs replicas_folder_syncs(struct replicas *rs, int index)
 {
     return meter_syncs(&rs->dirs[index].disk.meter);

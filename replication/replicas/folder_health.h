@@ -8,6 +8,8 @@
 #include "replication/replicas/replicas.h"
 
 struct folder_health replicas_folder_health(struct replicas *rs, int index);
+/* How long syncs take now in the slowest folder that has not failed. */
+int64_t replicas_slowest_sync_us(struct replicas *rs);
 /* Has a thread of the folder write and sync a few bytes, unless that is under way. */
 void replicas_folder_probe(struct replicas *rs, int index);
 /* New replicas go to an avoided folder only if there is no other. */

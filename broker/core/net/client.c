@@ -80,6 +80,7 @@ struct client {
     uint8_t *frame;
     size_t frame_size;
     size_t frame_got;
+    int64_t frame_began_ms;
     int last_error;          /* for client_error() */
     int pending_error;       /* connecting failed at once; the timer reports it */
     void (*lost)(void *arg); /* may be NULL */
@@ -304,6 +305,11 @@ bool client_has_delivered(const struct client *c)
 {
     int waiting;
     return c->fd >= 0 && !c->connecting && ioctl(c->fd, TIOCOUTQ, &waiting) == 0 && waiting == 0;
+}
+
+struct client_arrival client_arrival(const struct client *c)
+{
+    return (struct client_arrival){(int64_t)c->frame_size, c->moved_ms - c->frame_began_ms};
 }
 
 int client_error(const struct client *c)
@@ -617,6 +623,7 @@ static void on_readable(evutil_socket_t fd, short what, void *arg)
                 }
                 c->frame = mem_alloc(c->frame_size);
                 c->frame_got = 0;
+                c->frame_began_ms = c->moved_ms;
             }
         } else {
             rc = receive(c, c->frame + c->frame_got, c->frame_size - c->frame_got, &c->frame_got);

@@ -33,6 +33,12 @@ bool client_is(const struct client *c, const char *host, int32_t port);
 void client_address(const struct client *c, char *out, size_t size);
 /* When a part of an answer or of a large request last arrived; 0: none has. */
 int64_t client_moved_ms(const struct client *c) ON(NET);
+/* The answer that a callback has just been given. */
+struct client_arrival {
+    int64_t bytes;
+    int64_t took_ms; /* from the first of them to the last */
+};
+struct client_arrival client_arrival(const struct client *c) ON(NET);
 /* How many segments TCP has sent again on the current connection; 0 without one. */
 uint32_t client_retransmissions(const struct client *c) ON(NET);
 /* Whether it is connected, and the other machine has acknowledged all that was sent. */

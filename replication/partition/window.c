@@ -1,0 +1,24 @@
+/* See window.h. */
+#include "replication/partition/window.h"
+
+#include "proto/base/check.h"
+
+#define CROSSING_MS 500
+#define GROWTH      3 /* times an answer: one that has waited in the socket seems to take no time */
+#define FIRST_BYTES (16 << 10) /* arrive at once, because TLS shows only whole records */
+#define SYNCS       6          /* of two flushes; one that makes the journal grow has three */
+
+/* An answer that came in time proves only that the link carries at least so much. */
+int64_t window_link_bytes(int64_t link_bytes, int64_t bytes, int64_t took_ms)
+{
+    if (bytes <= FIRST_BYTES)
+        return link_bytes;
+    int64_t carried = (bytes - FIRST_BYTES) * CROSSING_MS / MAX(took_ms, (int64_t)1);
+    int64_t least = took_ms > CROSSING_MS ? WINDOW_BYTES_MIN : link_bytes;
+    return MAX(least, MIN(carried, link_bytes + GROWTH * bytes));
+}
+
+int64_t window_bytes(int64_t link_bytes, int64_t sync_ms)
+{
+    return link_bytes + link_bytes / CROSSING_MS * SYNCS * sync_ms;
+}

@@ -1,0 +1,79 @@
+"""A follower whose link to its leader has little bandwidth."""
+import time
+
+import pytest
+
+from millrace_cluster import until
+from model import MODEL, MS
+from raw import api
+from raw.records import batch
+
+PARTITIONS, BATCH_BYTES, BACKLOG_BYTES = 3, 100_000, 15_000_000
+WAIT_S_MAX = 1.5  # of a small write beside many large ones
+
+
+@pytest.fixture
+def settings():
+    return {"auto_balance": "false"}
+
+
+def create_topics(cluster, partitions=PARTITIONS):
+    """Returns their follower, and its link from their leader."""
+    leader = cluster.controller()
+    node = min(set(cluster.ids()) - {leader})
+    cluster.create_on("quiet", [leader, node], min_insync_replicas="1")
+    cluster.create_on("bulk", *[[leader, node]] * partitions, min_insync_replicas="1")
+    return node, MODEL.links[leader][node]
+
+
+def is_in_sync(cluster, topic):
+    return all(len(p.isr) == 2 for p in cluster.seen_by(cluster.controller(), topic).values())
+
+
+def burst(cluster, nbytes, partitions=1):
+    records = batch([bytes(BATCH_BYTES)])
+    with cluster.connect(cluster.leader("bulk", 0)) as conn:
+        for i in range(nbytes // BATCH_BYTES):
+            assert api.produce(conn, "bulk", records, acks=1, partition=i % partitions).error == 0
+
+
+def small_write_s(cluster):
+    began = time.monotonic()
+    cluster.write("quiet", [b"a record"])
+    assert is_in_sync(cluster, "quiet")
+    return time.monotonic() - began
+
+
+@pytest.mark.parametrize("bytes_per_s", [250_000, 2_500_000])
+def test_a_backlog_fills_the_link_but_holds_up_no_other_partition(cluster, bytes_per_s):
+    node, link = create_topics(cluster)
+    cluster.stop(node)
+    for number in range(BACKLOG_BYTES // BATCH_BYTES):
+        cluster.write("bulk", [bytes(BATCH_BYTES)], number % PARTITIONS)
+    link.bytes_per_s = bytes_per_s
+    cluster.start(node)
+    end = time.monotonic() + 1.1 * BACKLOG_BYTES / bytes_per_s
+    cluster.await_isr("quiet", 2)
+    assert not is_in_sync(cluster, "bulk")
+    while not is_in_sync(cluster, "bulk"):
+        assert time.monotonic() < end
+        assert small_write_s(cluster) <= WAIT_S_MAX
+
+
+def test_a_burst_holds_up_no_other_partition(cluster):
+    _, link = create_topics(cluster)
+    link.bytes_per_s = 250_000
+    burst(cluster, 2_000_000)
+    for _ in range(5):
+        assert small_write_s(cluster) <= WAIT_S_MAX
+
+
+@pytest.mark.parametrize("partitions", [1, 6])
+def test_a_slow_disk_does_not_leave_the_link_idle(cluster, partitions):
+    node, link = create_topics(cluster, partitions)
+    for partition in range(partitions):
+        cluster.write("bulk", [b"the first flush has several syncs"], partition)
+    link.bytes_per_s, cluster.disk(node).sync_ns, before = 2_500_000, 800 * MS, link.bytes
+    nbytes = 2 * BACKLOG_BYTES
+    burst(cluster, nbytes, partitions)
+    until(lambda: link.bytes - before >= nbytes, 1.2 * nbytes / link.bytes_per_s)
