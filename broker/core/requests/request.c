@@ -494,6 +494,10 @@ static void on_timeout(evutil_socket_t fd, short what, void *arg)
 static void wait_begin(struct request *req, int64_t timeout_ms, void (*ready)(struct request *))
 {
     net_assert(req->thread);
+    if (req->abandoned) { /* while it was held; nothing else would end these waits before a stop */
+        request_abandon(req);
+        return;
+    }
     busy_note(req);
     if (!is_covered(req))
         charge_force(&req->charge, conn_payer(req->conn), memory_of(req));

@@ -140,7 +140,8 @@ void request_await_watcher(struct request *req, struct watcher *watcher) ON(NET)
 void request_drop_frame(struct request *req) ON(NET);
 
 /* Calls `ready` when all waits are over, or at once if there are none. After timeout_ms the
- * remaining waits end with ERR_REQUEST_TIMED_OUT. */
+ * remaining waits end with ERR_REQUEST_TIMED_OUT. An abandoned request does not wait, here and in
+ * the next function: it may be freed at once, without `ready`. */
 void request_when_all(struct request *req, int64_t timeout_ms, void (*ready)(struct request *))
     ON(NET);
 /* Calls `ready` at the first outcome, or after timeout_ms. It never does so before it returns: a

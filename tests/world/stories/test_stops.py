@@ -3,7 +3,9 @@ import time
 
 import pytest
 
+import txn
 from millrace_cluster import ScriptFailed, until
+from model import HANGS_IN_SYNCS, MODEL, MS
 from raw import api
 from raw.records import batch, batches
 
@@ -63,6 +65,26 @@ def test_stop_ends_without_a_quorum(cluster):
             if others == "pause":
                 cluster.run("resume", node)
         cluster.up_again()
+
+
+def test_stop_is_clean_after_a_producer_has_left_during_the_check_of_its_transaction(cluster):
+    """Its batch is appended afterwards, and is never committed."""
+    coordinator = txn.coordinator(cluster, "left")
+    leader, follower = set(cluster.ids()) - {coordinator}
+    topic = cluster.create_on("left", [leader, follower], min_insync_replicas="1")
+    segment = cluster.data(leader) / f"{topic}-0" / f"{0:020}.log"
+    with txn.Raw(cluster, "left") as producer:
+        assert producer.add(topic, (0,)) == 0
+        MODEL.links[leader][coordinator].delay_ns = 100 * MS
+        cluster.disk(follower).hangs = HANGS_IN_SYNCS
+        with cluster.connect(leader) as conn, pytest.raises(TimeoutError):
+            conn.sock.settimeout(0.01)
+            producer.produce(topic, b"late", conn=conn)
+        until(lambda: segment.stat().st_size > 0, 1, "the append")
+    cluster.pause(coordinator)
+    cluster.pause(follower)
+    cluster.stop(leader)
+    assert "node: stopped" in cluster.log(leader)
 
 
 def test_stop_ends_a_node_that_has_not_found_its_cluster(make_cluster):
