@@ -9,7 +9,7 @@
 #define SYNCS       6          /* of two flushes; one that makes the journal grow has three */
 
 /* An answer that came in time proves only that the link carries at least so much. */
-int64_t window_link_bytes(int64_t link_bytes, int64_t bytes, int64_t took_ms)
+static int64_t by_one_answer(int64_t link_bytes, int64_t bytes, int64_t took_ms)
 {
     if (bytes <= FIRST_BYTES)
         return link_bytes;
@@ -18,7 +18,19 @@ int64_t window_link_bytes(int64_t link_bytes, int64_t bytes, int64_t took_ms)
     return MAX(least, MIN(carried, link_bytes + GROWTH * bytes));
 }
 
-int64_t window_bytes(int64_t link_bytes, int64_t sync_ms)
+void window_note(struct window *w, int64_t bytes, int64_t took_ms, int64_t now_ms)
 {
-    return link_bytes + link_bytes / CROSSING_MS * SYNCS * sync_ms;
+    w->link_bytes = by_one_answer(w->link_bytes, bytes, took_ms);
+    if (now_ms - w->since_ms > CROSSING_MS) { /* this one may have begun long before */
+        w->since_ms = now_ms;
+        w->sum_bytes = 0;
+        return;
+    }
+    w->sum_bytes += bytes;
+    w->link_bytes = MAX(w->link_bytes, w->sum_bytes);
+}
+
+int64_t window_bytes(const struct window *w, int64_t sync_ms)
+{
+    return w->link_bytes + w->link_bytes / CROSSING_MS * SYNCS * sync_ms;
 }

@@ -2,18 +2,25 @@
  * How many bytes a follower lets one leader send ahead of its disk. Pure.
  *
  * All partitions share the connection, so a record waits for every byte that was sent before it.
- * So the link shall hold only `link_bytes`: what it carries in half a second. That is learned from
- * the time between the first and the last byte of each answer. A slow disk, or a leader with
- * nothing to send, does not make it less.
+ * So the link shall hold only what it carries in half a second. That is learned from the time
+ * between the first and the last byte of each answer, and from how much arrives in half a second.
+ * A slow disk, or a leader with nothing to send, does not make it less.
  */
 #pragma once
 
 #include <stdint.h>
 
-#define WINDOW_BYTES_MIN (128 << 10) /* a new connection begins with these link_bytes */
+#define WINDOW_BYTES_MIN (128 << 10)
 
-/* Returns link_bytes after an answer of `bytes`. */
-int64_t window_link_bytes(int64_t link_bytes, int64_t bytes, int64_t took_ms);
+struct window {
+    int64_t link_bytes;          /* what the link carries in half a second */
+    int64_t since_ms, sum_bytes; /* the answers that have arrived since then */
+};
+
+#define WINDOW_NEW ((struct window){.link_bytes = WINDOW_BYTES_MIN}) /* of a new connection */
+
+/* An answer has arrived. Its first byte came `took_ms` ago. */
+void window_note(struct window *w, int64_t bytes, int64_t took_ms, int64_t now_ms);
 /* The window also has room for what arrives during two flushes, so that a slow disk does not leave
- * the link idle. */
-int64_t window_bytes(int64_t link_bytes, int64_t sync_ms);
+ * the link idle. It limits each answer, too: a throttled partition gets only one for each flush. */
+int64_t window_bytes(const struct window *w, int64_t sync_ms);

@@ -44,8 +44,8 @@ struct lane {
     struct client *client; /* NULL: stopped, or the leader's address is not known yet */
     struct event *timer;
     struct fetcher *fetcher;
-    int64_t link_bytes; /* window.h */
-    bool failing;       /* only then may it end the trouble, which all lanes of a leader share */
+    struct window window;
+    bool failing; /* only then may it end the trouble, which all lanes of a leader share */
     bool stopped;
 };
 
@@ -202,14 +202,14 @@ static void outcome_note(struct lane *p, int err, enum error_code code) ON(NET)
 }
 
 /* After a failure, the link may be another one. */
-static void window_note(struct lane *p, int err) ON(NET)
+static void arrival_note(struct lane *p, int err, int64_t now_ms) ON(NET)
 {
     if (err != 0) {
-        p->link_bytes = WINDOW_BYTES_MIN;
+        p->window = WINDOW_NEW;
         return;
     }
     struct client_arrival answer = client_arrival(p->client);
-    p->link_bytes = window_link_bytes(p->link_bytes, answer.bytes, answer.took_ms);
+    window_note(&p->window, answer.bytes, answer.took_ms, now_ms);
 }
 
 static bool goes_on(const void *response)
@@ -240,7 +240,7 @@ static void answered(void *arg, int err, const void *response)
         suspects_note(p->fetchers->parts.suspects, p->node_id, now_ms);
     enum error_code code = err != 0 ? ERR_NETWORK_EXCEPTION : (enum error_code)r->error_code;
     outcome_note(p, err, code);
-    window_note(p, err);
+    arrival_note(p, err, now_ms);
     if (last)
         (void)fetcher_answered(p->fetcher, number, code, err == 0 ? r->session_id : 0, now_ms);
     for (int i = 0; code == ERR_NONE && i < r->responses_count; i++)
@@ -274,8 +274,8 @@ static void request_send(struct lane *p, struct fetcher_request *next) ON(NET)
     in->max_wait_ms = next->wait ? (int32_t)config_number(c, CONFIG_REPLICA_WAIT_MS) : 0;
     int64_t most = config_number(c, CONFIG_REPLICA_RESPONSE_BYTES);
     int64_t sync_ms = replicas_slowest_sync_us(p->fetchers->parts.replicas) / 1000;
-    in->max_bytes = (int32_t)MIN(most, p->link_bytes);
-    in->window_bytes = next->streams ? (int32_t)MIN(most, window_bytes(p->link_bytes, sync_ms)) : 0;
+    in->max_bytes = (int32_t)MIN(most, window_bytes(&p->window, sync_ms));
+    in->window_bytes = next->streams ? in->max_bytes : 0;
     struct fetch_call *call = mem_alloc(sizeof(*call));
     *call = (struct fetch_call){p, next->number, next->streams};
     client_send_stream(
@@ -427,7 +427,7 @@ static struct lane *lane_get(struct fetchers *fs, int32_t leader, const struct f
     *p = (struct lane){.fetchers = fs,
                        .thread = net_data_thread(fs->parts.net, fs->all.count),
                        .node_id = leader,
-                       .link_bytes = WINDOW_BYTES_MIN,
+                       .window = WINDOW_NEW,
                        .next = *lanes_of(fs, key)};
     mutex_init(&p->lock);
     p->fetcher = fetcher_new(BACKOFF_MS,

@@ -1,4 +1,5 @@
-"""A follower whose link to its leader has little bandwidth."""
+"""A follower whose link to its leader has little bandwidth, or is far and has enough."""
+import subprocess
 import time
 
 import pytest
@@ -77,3 +78,33 @@ def test_a_slow_disk_does_not_leave_the_link_idle(cluster, partitions):
     nbytes = 2 * BACKLOG_BYTES
     burst(cluster, nbytes, partitions)
     until(lambda: link.bytes - before >= nbytes, 1.2 * nbytes / link.bytes_per_s)
+
+
+def test_a_slow_disk_does_not_leave_the_link_idle_in_a_throttled_move(cluster):
+    leader = cluster.controller()
+    node = min(set(cluster.ids()) - {leader})
+    cluster.create_on("bulk", [leader], min_insync_replicas="1")
+    burst(cluster, BACKLOG_BYTES)
+    link = MODEL.links[leader][node]
+    link.bytes_per_s, cluster.disk(node).sync_ns = 250_000, 200 * MS
+    subprocess.run([cluster.binary, "move", "start", "bulk:0", "--to", str(node), "--yes",
+                    "--throttle", "20000000", "-b", cluster.address(leader)], check=True)
+    until(lambda: node in cluster.partition("bulk", node=leader).isr,
+          1.5 * BACKLOG_BYTES / link.bytes_per_s)
+
+
+def test_small_writes_to_many_partitions_take_one_round_trip_on_a_far_link(cluster):
+    """Each millisecond has one. Far more than a new connection's window is then on its way."""
+    partitions, round_trip_s = 100, 0.15
+    node, link = create_topics(cluster, partitions)
+    leader = cluster.leader("bulk", 0)
+    link.delay_ns = MODEL.links[node][leader].delay_ns = int(round_trip_s * 500 * MS)
+    records = batch([bytes(1500)])
+    with cluster.connect(leader) as conn:
+        for number in range(3000):
+            assert api.produce(conn, "bulk", records, acks=1,
+                               partition=number % partitions).error == 0
+            time.sleep(0.001)
+        began = time.monotonic()
+        assert api.produce(conn, "bulk", records, partition=partitions - 1).error == 0
+        assert time.monotonic() - began <= 1.1 * round_trip_s
