@@ -30,6 +30,9 @@ struct self {
 
     _Atomic int64_t broker_epoch; /* -1: not registered yet */
     _Atomic bool fenced;
+    /* The controller has fenced it, and knows that its metadata is old. A command that it submits
+     * may get no answer. */
+    _Atomic bool stale;
     /* Until this time the controller counts this node as alive (monotonic clock). */
     _Atomic int64_t lease_end_ms;
     _Atomic int64_t read_lease_end_ms; /* until this time no controller can have fenced it */

@@ -67,6 +67,10 @@ void producer_ids_next(struct producer_ids *ids, struct request *req, int64_t ti
         done(req, ERR_NONE, id);
         return;
     }
+    if (req->parts->self->stale) { /* after an error, Java's producer would ask here again */
+        request_refuse(req, "this broker's metadata is old, so it has no producer id");
+        return;
+    }
     struct producer_id_wait *wait = arena_need(&req->arena, sizeof(*wait));
     *wait = (struct producer_id_wait){ids, done};
     struct allocate_producer_ids c = {.node_id = ids->node_id};

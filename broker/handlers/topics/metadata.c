@@ -39,6 +39,13 @@ static bool all_fenced(const struct image *img)
     return true;
 }
 
+/* A stale node is fenced, but its image does not say so. If it listed itself, Java's clients would
+ * go on asking it for the leaders. */
+static bool is_fenced(const struct request *req, const struct image_broker *b)
+{
+    return b->fenced || (b->node_id == req->node->self.id && req->node->self.stale);
+}
+
 /* After a restart of all nodes, all brokers are fenced for a while. They are listed then, because
  * an empty list makes librdkafka forget all addresses, also those of its bootstrap servers. */
 static void brokers_fill(struct request *req, struct metadata_response *out)
@@ -50,8 +57,8 @@ static void brokers_fill(struct request *req, struct metadata_response *out)
     for (int i = 0; i < img->brokers_count; i++) {
         const struct image_broker *b = img->brokers[i];
         struct metadata_broker *o = &out->brokers[out->brokers_count];
-        bool listed =
-            all || !b->fenced || (departed && wiring_left_lately(req->node->wiring, b->node_id));
+        bool listed = all || !is_fenced(req, b) ||
+                      (departed && wiring_left_lately(req->node->wiring, b->node_id));
         if (!listed || !request_endpoint(req, b, &o->host, &o->port))
             continue;
         o->node_id = b->node_id;
@@ -129,8 +136,8 @@ static enum error_code missing_error(struct request *req, const struct metadata_
     if (err != ERR_NONE)
         return err;
     /* Clients give up on an unknown topic, but wait for a leader. */
-    return topic_create_is_coming(req, in->name, created) ? ERR_LEADER_NOT_AVAILABLE
-                                                          : ERR_UNKNOWN_TOPIC_OR_PARTITION;
+    bool may_exist = req->node->self.stale || topic_create_is_coming(req, in->name, created);
+    return may_exist ? ERR_LEADER_NOT_AVAILABLE : ERR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
 static void wanted_fill(struct request *req, const struct metadata_topic *in,
@@ -341,7 +348,7 @@ HANDLER(metadata)
         refuse_all(req, in, out);
         return;
     }
-    if (req->image != NULL && create_missing(req, in))
+    if (req->image != NULL && !req->node->self.stale && create_missing(req, in))
         return;
     finish(req);
 }
