@@ -93,7 +93,7 @@ static void watched_inherit(const struct demotions *d, struct watched *w, const 
                             const struct image_demotion *has, int64_t now_ms)
 {
     w->seen.hung = has->kind == DEMOTION_STUCK && demotion_is_abrupt(img, has);
-    if (has->kind != DEMOTION_NONE && slice_is_null(has->partitions))
+    if (broker_whole_demotion(img, w->seen.node_id) != DEMOTION_NONE)
         (void)folders_hold(d, w, HEALTH_ALL_FOLDERS, now_ms);
 }
 

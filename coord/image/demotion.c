@@ -94,6 +94,12 @@ bool broker_is_stuck(const struct image *img, int32_t node_id)
     return broker_demotion(img, node_id) == DEMOTION_STUCK;
 }
 
+enum demotion_kind broker_whole_demotion(const struct image *img, int32_t node_id)
+{
+    const struct image_demotion *d = of_broker(img, node_id);
+    return slice_is_null(d->partitions) ? (enum demotion_kind)d->kind : DEMOTION_NONE;
+}
+
 enum demotion_kind demotion_of(const struct image *img, struct uuid topic_id, int32_t index,
                                int32_t node_id)
 {

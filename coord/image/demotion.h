@@ -36,6 +36,8 @@ const char *demotion_name(enum demotion_kind kind);
 enum demotion_kind broker_demotion(const struct image *img, int32_t node_id);
 bool broker_is_demoted(const struct image *img, int32_t node_id);
 bool broker_is_stuck(const struct image *img, int32_t node_id);
+/* DEMOTION_NONE also if only some of its folders are demoted. */
+enum demotion_kind broker_whole_demotion(const struct image *img, int32_t node_id);
 /* Whether it is demoted, and has given up all coordinator slots. It gets no new lease until it
  * knows that. So the new coordinators need not reach it (broker/core/coordinators/takeover.h). */
 static inline bool broker_is_relieved(const struct image *img, int32_t node_id)

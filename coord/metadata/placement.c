@@ -2,6 +2,7 @@
 #include "coord/metadata/placement.h"
 
 #include "coord/image/cordon.h"
+#include "coord/image/demotion.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/level.h"
 #include "proto/base/vec.h"
@@ -101,7 +102,7 @@ static void placement_init(struct placement *pl, const struct image *img,
         if (!placement_allows(img, b->node_id))
             continue;
         bool active = image_broker_active(img, b->node_id) && !drain_is_wanted(img, b->node_id);
-        int8_t demotion = slice_is_null(b->demotion.partitions) ? b->demotion.kind : 0;
+        int8_t demotion = (int8_t)broker_whole_demotion(img, b->node_id);
         pl->candidates[pl->count++] = (struct candidate){
             .node_id = b->node_id, .rack = b->rack, .active = active, .demotion = demotion};
         pl->active_count += active;

@@ -95,15 +95,15 @@ static const char *why_not_linked(struct probes *p)
 
 /* A broker with one bad folder of several still serves the others. A slow one serves, too, and a
  * rolling restart would wait for it for ever. */
-static bool is_wholly_demoted(const struct image_broker *b)
+static bool is_wholly_demoted(const struct image *img, int32_t node_id)
 {
-    return b->demotion.kind > DEMOTION_SLOW && slice_is_null(b->demotion.partitions);
+    return broker_whole_demotion(img, node_id) > DEMOTION_SLOW;
 }
 
 static bool any_serves(const struct image *img)
 {
     FOR_EACH (b, img->brokers, img->brokers_count)
-        if (image_broker_here(img, (*b)->node_id) && !is_wholly_demoted(*b))
+        if (image_broker_here(img, (*b)->node_id) && !is_wholly_demoted(img, (*b)->node_id))
             return true;
     return false;
 }
@@ -111,11 +111,11 @@ static bool any_serves(const struct image *img)
 /* If all disks are full, clients still need a way in, to read and to make room. */
 static const char *why_demoted(struct probes *p, const struct image *img)
 {
-    const struct image_broker *b = img != NULL ? image_find_broker(img, p->from.self->id) : NULL;
-    if (b == NULL || !is_wholly_demoted(b) || !any_serves(img))
+    int32_t id = p->from.self->id;
+    if (!is_wholly_demoted(img, id) || !any_serves(img))
         return NULL;
     snprintf(p->said, sizeof(p->said), "The broker is demoted: " SLICE_FMT ".\n",
-             SLICE_ARG(b->demotion.cause));
+             SLICE_ARG(image_find_broker(img, id)->demotion.cause));
     return p->said;
 }
 
@@ -142,8 +142,10 @@ static const char *why_not_ready(struct probes *p)
     if (!p->is_broker)
         return why_not_linked(p);
     struct image *img = quorum_image(p->from.quorum);
+    if (img == NULL)
+        return "The node waits for the cluster.\n";
     p->caught_up = p->caught_up || clock_monotonic_ms() - p->started_ms > CATCH_UP_MS ||
-                   (img != NULL && is_in_sync(img, self->id));
+                   is_in_sync(img, self->id);
     const char *demoted = why_demoted(p, img);
     image_unref(img);
     if (demoted != NULL && !MUTANT(MUTANT_READY_WHILE_DEMOTED))
