@@ -124,14 +124,9 @@ static bool links_check(const struct restart *r)
     return broken == 0;
 }
 
-/* Why the vote of a node that runs cannot be relied on, or NULL. */
-static const char *vote_doubt(const struct restart *r, int32_t id)
+static bool can_vote(const struct restart *r, int32_t id)
 {
-    if (broker_is_stuck(r->img, id)) /* the disk with its metadata may be the one that hangs */
-        return "is demoted";
-    if (trouble_list_has(r->troubles, id, TROUBLE_METADATA_LOG))
-        return "cannot store the metadata log";
-    return NULL;
+    return remains(r, id) && voters_doubt(r->img, r->troubles, id) == NULL;
 }
 
 /* A standby that will get a vote if one is free, or NULL. */
@@ -139,8 +134,7 @@ static const struct quorum_member *next_voter(const struct restart *r,
                                               const struct quorum_member *members, int count)
 {
     FOR_EACH (m, members, count)
-        if (!m->voter && remains(r, m->node_id) && !drain_is_wanted(r->img, m->node_id) &&
-            vote_doubt(r, m->node_id) == NULL)
+        if (!m->voter && can_vote(r, m->node_id) && !drain_is_wanted(r->img, m->node_id))
             return m;
     return NULL;
 }
@@ -154,7 +148,7 @@ static bool quorum_check(struct restart *r, const struct quorum_member *members,
     FOR_EACH (m, members, count) {
         voters += m->voter;
         votes = votes || (m->voter && m->node_id == r->node_id);
-        others += m->voter && remains(r, m->node_id) && vote_doubt(r, m->node_id) == NULL;
+        others += m->voter && can_vote(r, m->node_id);
     }
     const struct quorum_member *next = next_voter(r, members, count);
     if (votes && voters < MIN(voters_wanted(r->img), 3) && next != NULL) {
@@ -171,7 +165,7 @@ static bool quorum_check(struct restart *r, const struct quorum_member *members,
     buffer_printf(r->out, "wait      quorum: %d other voter%s up, %d needed\n", others,
                   others == 1 ? " is" : "s are", needed);
     FOR_EACH (m, members, count) {
-        const char *doubt = vote_doubt(r, m->node_id);
+        const char *doubt = voters_doubt(r->img, r->troubles, m->node_id);
         if (m->voter && remains(r, m->node_id) && doubt != NULL)
             buffer_printf(r->out, "          node %d runs, but %s and does not count\n", m->node_id,
                           doubt);

@@ -1,6 +1,7 @@
 /* Decides the next change to the voters. */
 #include "coord/metadata/voters.h"
 
+#include "coord/image/demotion.h"
 #include "proto/base/vec.h"
 
 /* A member counts as alive when it was heard within this time. */
@@ -11,6 +12,16 @@
 bool voters_is_alive(const struct voters_member *m)
 {
     return m->leader || m->silent_ms < ALIVE_MS;
+}
+
+const char *voters_doubt(const struct image *img, const struct trouble_list *troubles,
+                         int32_t node_id)
+{
+    if (broker_is_stuck(img, node_id)) /* the disk with its metadata may be the one that hangs */
+        return "is demoted";
+    if (trouble_list_has(troubles, node_id, TROUBLE_METADATA_LOG))
+        return "cannot store the metadata log";
+    return NULL;
 }
 
 static bool rack_votes(const struct voters_member *members, int count, struct slice rack)

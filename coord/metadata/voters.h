@@ -14,6 +14,7 @@
 #pragma once
 
 #include "coord/image/image.h"
+#include "proto/base/troubles.h"
 
 #define VOTERS_COUNT_MAX 9
 /* The cluster-wide setting for the number of voters. */
@@ -32,7 +33,7 @@ struct voters_member {
     bool broker;   /* it is registered as one */
     bool founder;  /* it formed the cluster together with others */
     bool sick;     /* its broker is demoted (../image/demotion.h) */
-    bool stuck;    /* it may not be able to store the log */
+    bool stuck;    /* it may not be able to store the log: voters_doubt() */
     bool inactive; /* its broker is fenced, or is stopping */
     int64_t silent_ms;
     int32_t majority_us; /* its round trip to a majority (nearness.h); 0: not known */
@@ -64,6 +65,10 @@ int voters_grown(const struct voters_member *members, int count, int wanted);
 
 /* Whether the leader has heard the member lately. Only such a member gets a vote or the lead. */
 bool voters_is_alive(const struct voters_member *m);
+
+/* Why the vote of a node that runs cannot be relied on, or NULL. */
+const char *voters_doubt(const struct image *img, const struct trouble_list *troubles,
+                         int32_t node_id);
 
 /* The standby that should get a vote next, or NULL. */
 const struct voters_member *voters_candidate(const struct voters_member *members, int count);

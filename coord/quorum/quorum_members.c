@@ -203,9 +203,7 @@ static struct voters_member member_of(const struct quorum *q, const struct image
                                   .leader = s->id == q->marker.raft_id,
                                   .leaving = drained,
                                   .sick = broker_is_demoted(img, node_id),
-                                  .stuck =
-                                      broker_is_stuck(img, node_id) ||
-                                      trouble_list_has(troubles, node_id, TROUBLE_METADATA_LOG),
+                                  .stuck = voters_doubt(img, troubles, node_id) != NULL,
                                   .inactive = b != NULL && (b->fenced || b->shutting_down),
                                   .majority_us = places_majority_us(q, s->id),
                                   .gone = drained && b == NULL,
