@@ -200,14 +200,16 @@ static bool is_able_in_isr(const struct election *e, int32_t node_id)
     return election_is_able(e, node_id) && election_has(&e->isr, node_id);
 }
 
-enum demotion_kind election_demotion(const struct election *e, int32_t node_id)
-{
-    return demotion_of(e->img, e->topic_id, e->index, node_id);
-}
-
 static int rank(const struct election *e, int32_t node_id)
 {
     return demotion_rank(e->img, e->topic_id, e->index, node_id);
+}
+
+int32_t election_preferred(const struct election *e)
+{
+    int32_t id = e->p->replicas[0];
+    bool well = demotion_of(e->img, e->topic_id, e->index, id) == DEMOTION_NONE;
+    return well && is_able_in_isr(e, id) ? id : -1;
 }
 
 /* Returns `best`, unless one of these is able and has a better rank. Any is better than -1. */
@@ -388,8 +390,7 @@ static int32_t successor_of(const struct election *e)
         return id;
     if (e->leader != e->p->leader)
         return -1;
-    bool preferred = id == e->p->replicas[0] && election_demotion(e, id) == DEMOTION_NONE;
-    return preferred || image_leader_moves_away(e->p) ? id : -1;
+    return id == election_preferred(e) || image_leader_moves_away(e->p) ? id : -1;
 }
 
 /* Only members are marked. They stand in the order of the replicas. */

@@ -61,7 +61,8 @@ void election_set_offline(struct election *e, int32_t node_id, bool offline);
 void election_give_up(struct election *e, int32_t node_id);
 /* True when this replica is able to lead (see above). */
 bool election_is_able(const struct election *e, int32_t node_id);
-enum demotion_kind election_demotion(const struct election *e, int32_t node_id);
+/* The preferred replica, if it is able, in the ISR and not demoted; otherwise -1. */
+int32_t election_preferred(const struct election *e);
 /* The first able replica of these with the mildest demotion; -1: none is able. */
 int32_t election_first_able(const struct election *e, const int32_t *among, int count);
 /* Replaces the ISR. Members that leave become eligible by the rules above. */

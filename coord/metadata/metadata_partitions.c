@@ -173,11 +173,10 @@ enum error_code apply_alter_partition(struct apply *a, const struct alter_partit
 
 static enum error_code elect_preferred(struct election *e)
 {
-    int32_t preferred = e->p->replicas[0];
-    if (e->p->leader == preferred)
+    if (e->p->leader == e->p->replicas[0])
         return ERR_ELECTION_NOT_NEEDED;
-    if (!election_is_able(e, preferred) || !election_has(&e->isr, preferred) ||
-        election_demotion(e, preferred) != DEMOTION_NONE)
+    int32_t preferred = election_preferred(e);
+    if (preferred < 0)
         return ERR_PREFERRED_LEADER_NOT_AVAILABLE;
     if (handover_is_possible(e))
         e->successor = preferred;
