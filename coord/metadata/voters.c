@@ -42,7 +42,7 @@ const struct voters_member *voters_candidate(const struct voters_member *members
     const struct voters_member *best = NULL;
     int best_rank = 0;
     FOR_EACH (m, members, count) {
-        if (m->voter || m->leaving || m->gone || m->stuck || !voters_is_alive(m))
+        if (m->voter || m->leaving || m->stuck || !voters_is_alive(m))
             continue;
         int rank =
             8 * m->sick + 4 * rack_votes(members, count, m->rack) + 2 * !m->named + m->broker;
