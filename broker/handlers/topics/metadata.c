@@ -31,19 +31,29 @@ static bool lists_departed(const struct request *req)
     return strcmp(req->conn->software_name, "apache-kafka-java") != 0;
 }
 
-static bool all_fenced(const struct image *img)
+/* A stale node is fenced, but its image does not say so. If it listed itself, Java's clients would
+ * go on asking it for the leaders. Millrace's commands may be meant for just this node. */
+static bool sends_away(const struct request *req)
 {
-    for (int i = 0; i < img->brokers_count; i++)
-        if (!img->brokers[i]->fenced)
-            return false;
-    return true;
+    return req->node->self.stale && strcmp(req->conn->software_name, "millrace-cli") != 0;
 }
 
-/* A stale node is fenced, but its image does not say so. If it listed itself, Java's clients would
- * go on asking it for the leaders. */
+static bool is_hidden(const struct request *req, int32_t node_id)
+{
+    return node_id == req->node->self.id && sends_away(req);
+}
+
 static bool is_fenced(const struct request *req, const struct image_broker *b)
 {
-    return b->fenced || (b->node_id == req->node->self.id && req->node->self.stale);
+    return b->fenced || is_hidden(req, b->node_id);
+}
+
+static bool all_fenced(const struct request *req)
+{
+    FOR_EACH (b, req->image->brokers, req->image->brokers_count)
+        if (!is_fenced(req, *b))
+            return false;
+    return true;
 }
 
 /* After a restart of all nodes, all brokers are fenced for a while. They are listed then, because
@@ -51,7 +61,7 @@ static bool is_fenced(const struct request *req, const struct image_broker *b)
 static void brokers_fill(struct request *req, struct metadata_response *out)
 {
     const struct image *img = req->image;
-    bool departed = lists_departed(req), all = departed && all_fenced(img);
+    bool departed = lists_departed(req), all = departed && all_fenced(req);
     out->brokers = metadata_broker_array(&req->arena, img->brokers_count);
     CHECK(out->brokers != NULL);
     for (int i = 0; i < img->brokers_count; i++) {
@@ -71,14 +81,14 @@ static void partition_fill(struct request *req, const struct image_partition *p,
                            struct metadata_partition *o)
 {
     o->partition_index = index;
-    o->leader_id = p->leader;
+    o->leader_id = is_hidden(req, p->leader) ? -1 : p->leader;
     o->leader_epoch = p->leader_epoch;
     o->replica_nodes = p->replicas;
     o->replica_nodes_count = p->replicas_count;
     o->isr_nodes = p->isr;
     o->isr_nodes_count = p->isr_count;
     o->offline_replicas = request_offline_replicas(req, p, &o->offline_replicas_count);
-    if (p->leader < 0)
+    if (o->leader_id < 0)
         o->error_code = ERR_LEADER_NOT_AVAILABLE;
 }
 
@@ -136,7 +146,7 @@ static enum error_code missing_error(struct request *req, const struct metadata_
     if (err != ERR_NONE)
         return err;
     /* Clients give up on an unknown topic, but wait for a leader. */
-    bool may_exist = req->node->self.stale || topic_create_is_coming(req, in->name, created);
+    bool may_exist = sends_away(req) || topic_create_is_coming(req, in->name, created);
     return may_exist ? ERR_LEADER_NOT_AVAILABLE : ERR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
