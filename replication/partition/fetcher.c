@@ -172,6 +172,7 @@ static void ask(struct building *b, struct followed *p, const struct fetcher_pos
     struct fetch_partition *part = b->unused++;
     bool blind = MUTANT(MUTANT_STREAM_OF_ANY_LEADER) && b->f->streams && wish != STREAM_GOES_ON;
     b->has_news |= p->asked_in == b->out->number || wish == STREAM_GOES_ON;
+    b->out->once |= wish == STREAM_NONE;
     p->at = *at;
     part->partition = p->key.index;
     part->current_leader_epoch = at->leader_epoch;

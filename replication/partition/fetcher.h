@@ -60,6 +60,7 @@ struct fetcher_request {
     int64_t number; /* identifies the request to fetcher_answered() and fetcher_takes() */
     bool wait;      /* the leader may hold the request until it has data */
     bool streams;   /* it may get many answers, or none */
+    bool once;      /* it names a partition that gets only one answer */
     struct fetch_request fetch; /* has the session and the partitions; the caller adds the rest */
 };
 

@@ -18,7 +18,7 @@ static int64_t by_one_answer(int64_t link_bytes, int64_t bytes, int64_t took_ms)
     return MAX(least, MIN(carried, link_bytes + GROWTH * bytes));
 }
 
-void window_note(struct window *w, int64_t bytes, int64_t took_ms, int64_t now_ms)
+void window_note(struct link_window *w, int64_t bytes, int64_t took_ms, int64_t now_ms)
 {
     w->link_bytes = by_one_answer(w->link_bytes, bytes, took_ms);
     if (now_ms - w->since_ms > CROSSING_MS) { /* this one may have begun long before */
@@ -30,7 +30,7 @@ void window_note(struct window *w, int64_t bytes, int64_t took_ms, int64_t now_m
     w->link_bytes = MAX(w->link_bytes, w->sum_bytes);
 }
 
-int64_t window_bytes(const struct window *w, int64_t sync_ms)
+int64_t window_bytes(const struct link_window *w, int64_t sync_ms)
 {
     return w->link_bytes + w->link_bytes / CROSSING_MS * SYNCS * sync_ms;
 }

@@ -12,15 +12,16 @@
 
 #define WINDOW_BYTES_MIN (128 << 10)
 
-struct window {
+struct link_window {
     int64_t link_bytes;          /* what the link carries in half a second */
     int64_t since_ms, sum_bytes; /* the answers that have arrived since then */
 };
 
-#define WINDOW_NEW ((struct window){.link_bytes = WINDOW_BYTES_MIN}) /* of a new connection */
+#define WINDOW_NEW ((struct link_window){.link_bytes = WINDOW_BYTES_MIN}) /* of a new connection */
 
 /* An answer has arrived. Its first byte came `took_ms` ago. */
-void window_note(struct window *w, int64_t bytes, int64_t took_ms, int64_t now_ms);
+void window_note(struct link_window *w, int64_t bytes, int64_t took_ms, int64_t now_ms);
 /* The window also has room for what arrives during two flushes, so that a slow disk does not leave
- * the link idle. It limits each answer, too: a throttled partition gets only one for each flush. */
-int64_t window_bytes(const struct window *w, int64_t sync_ms);
+ * the link idle. An answer has at most link_bytes in a stream. A partition that does not stream
+ * gets only one for each flush, so that one may fill the window. */
+int64_t window_bytes(const struct link_window *w, int64_t sync_ms);

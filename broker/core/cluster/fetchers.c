@@ -44,7 +44,7 @@ struct lane {
     struct client *client; /* NULL: stopped, or the leader's address is not known yet */
     struct event *timer;
     struct fetcher *fetcher;
-    struct window window;
+    struct link_window window;
     bool failing; /* only then may it end the trouble, which all lanes of a leader share */
     bool stopped;
 };
@@ -274,8 +274,9 @@ static void request_send(struct lane *p, struct fetcher_request *next) ON(NET)
     in->max_wait_ms = next->wait ? (int32_t)config_number(c, CONFIG_REPLICA_WAIT_MS) : 0;
     int64_t most = config_number(c, CONFIG_REPLICA_RESPONSE_BYTES);
     int64_t sync_ms = replicas_slowest_sync_us(p->fetchers->parts.replicas) / 1000;
-    in->max_bytes = (int32_t)MIN(most, window_bytes(&p->window, sync_ms));
-    in->window_bytes = next->streams ? in->max_bytes : 0;
+    int64_t window = MIN(most, window_bytes(&p->window, sync_ms));
+    in->max_bytes = (int32_t)(next->once ? window : MIN(window, p->window.link_bytes));
+    in->window_bytes = next->streams ? (int32_t)window : 0;
     struct fetch_call *call = mem_alloc(sizeof(*call));
     *call = (struct fetch_call){p, next->number, next->streams};
     client_send_stream(

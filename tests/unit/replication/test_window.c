@@ -7,7 +7,7 @@
 /* No other answer has come lately. */
 static int64_t after_answer(int64_t link_bytes, int64_t bytes, int64_t took_ms)
 {
-    struct window w = {.link_bytes = link_bytes};
+    struct link_window w = {.link_bytes = link_bytes};
     window_note(&w, bytes, took_ms, 60000);
     return w.link_bytes;
 }
@@ -49,7 +49,7 @@ TEST(one_small_answer_neither_lowers_nor_raises_it)
 
 TEST(many_small_answers_raise_it_to_what_arrives_in_half_a_second)
 {
-    struct window w = WINDOW_NEW;
+    struct link_window w = WINDOW_NEW;
     for (int64_t now_ms = 1000; now_ms < 60000; now_ms++)
         window_note(&w, 3000, 0, now_ms);
     assert_int_equal(w.link_bytes, 500 * 3000);
@@ -57,7 +57,7 @@ TEST(many_small_answers_raise_it_to_what_arrives_in_half_a_second)
 
 TEST(an_answer_that_ends_in_that_time_may_have_begun_before)
 {
-    struct window w = WINDOW_NEW;
+    struct link_window w = WINDOW_NEW;
     window_note(&w, MIB, 8000, 60000);
     window_note(&w, 200, 1, 60001);
     assert_int_equal(w.link_bytes, WINDOW_BYTES_MIN);
@@ -70,7 +70,7 @@ TEST(one_answer_that_seems_to_take_no_time_does_not_open_it_wide)
 
 TEST(a_slow_disk_adds_what_the_link_carries_during_six_syncs)
 {
-    struct window w = {.link_bytes = 500000};
+    struct link_window w = {.link_bytes = 500000};
     assert_int_equal(window_bytes(&w, 0), 500000);
     assert_int_equal(window_bytes(&w, 800), 5300000);
 }

@@ -69,6 +69,14 @@ def test_a_burst_holds_up_no_other_partition(cluster):
         assert small_write_s(cluster) <= WAIT_S_MAX
 
 
+def test_a_slow_disk_adds_only_six_syncs_to_that_wait(cluster):
+    node, link = create_topics(cluster)
+    link.bytes_per_s, cluster.disk(node).sync_ns = 250_000, 200 * MS
+    burst(cluster, 6_000_000, PARTITIONS)
+    for _ in range(5):
+        assert small_write_s(cluster) <= WAIT_S_MAX + 6 * 0.2
+
+
 @pytest.mark.parametrize("partitions", [1, 6])
 def test_a_slow_disk_does_not_leave_the_link_idle(cluster, partitions):
     node, link = create_topics(cluster, partitions)
