@@ -33,7 +33,8 @@ void places_ask_for(struct place *places, size_t count, int64_t timestamp)
         place->timestamp = timestamp;
 }
 
-static int16_t leader_in(const struct metadata_response *m, struct place *place)
+/* A leader that lacks the listener in use is not among the brokers, so it cannot be asked. */
+static int16_t leader_in(struct cluster *c, const struct metadata_response *m, struct place *place)
 {
     place->leader = -1;
     FOR_EACH (topic, m->topics, m->topics_count) {
@@ -44,7 +45,7 @@ static int16_t leader_in(const struct metadata_response *m, struct place *place)
                 place->leader = partition->leader_id;
         if (topic->error_code != ERR_NONE)
             return topic->error_code;
-        return place->leader >= 0 ? ERR_NONE : ERR_LEADER_NOT_AVAILABLE;
+        return cluster_node(c, place->leader) != NULL ? ERR_NONE : ERR_LEADER_NOT_AVAILABLE;
     }
     return ERR_UNKNOWN_TOPIC_OR_PARTITION;
 }
@@ -61,7 +62,7 @@ static int leaders_find(struct cluster *c, struct place *places, size_t count)
     if (status == STATUS_DONE)
         FOR_EACH (place, places, count)
             if (!place->left_out)
-                place->error_code = leader_in(&m, place);
+                place->error_code = leader_in(c, &m, place);
     return status;
 }
 
