@@ -13,7 +13,7 @@ enum world_mutant {
     MUTANT_LEASE_NEVER_ENDS = 1004,      /* a broker that is cut off goes on as a leader */
     MUTANT_PINGS_UNREPORTED = 1005,      /* the controller does not learn of silent brokers */
     MUTANT_STALL_UNREPORTED = 1006,      /* the controller does not learn of a hung disk */
-    MUTANT_TIMEOUT_BY_SIZE = 1007,       /* bytes that arrive do not extend a request's time */
+    MUTANT_TIMEOUT_BY_SIZE = 1007,       /* a fetch gets the largest answer, and a fixed time */
     MUTANT_MARKERS_ALL_COMMIT = 1008,    /* an aborted transaction gets markers of a commit */
     MUTANT_ISR_NEVER_GROWS = 1009,       /* a leader's wish for a larger ISR is dropped */
     MUTANT_READY_WHILE_DEMOTED = 1010,   /* /readyz does not show a demotion */

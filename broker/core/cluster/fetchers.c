@@ -9,6 +9,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
+#include "proto/base/mutant_world.h"
 #include "replication/partition/window.h"
 #include "replication/replicas/folder_health.h"
 #include "replication/replicas/purges.h"
@@ -274,6 +275,8 @@ static void request_send(struct lane *p, struct fetcher_request *next) ON(NET)
     in->max_wait_ms = next->wait ? (int32_t)config_number(c, CONFIG_REPLICA_WAIT_MS) : 0;
     int64_t most = config_number(c, CONFIG_REPLICA_RESPONSE_BYTES);
     int64_t sync_ms = replicas_slowest_sync_us(p->fetchers->parts.replicas) / 1000;
+    if (MUTANT(MUTANT_TIMEOUT_BY_SIZE)) /* that does harm only with large answers */
+        p->window.link_bytes = most;
     int64_t window = MIN(most, window_bytes(&p->window, sync_ms));
     in->max_bytes = (int32_t)(next->once ? window : MIN(window, p->window.link_bytes));
     in->window_bytes = next->streams ? (int32_t)window : 0;
