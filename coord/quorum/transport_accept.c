@@ -317,7 +317,7 @@ static void incoming_new(struct transport *t, int fd, const char *peer, bool sec
 static void accepted_new(struct transport *t, int fd)
 {
     char peer[NI_MAXHOST];
-    tcp_options_set(fd);
+    tcp_options_set_urgent(fd);
     set_low_water(fd, 4); /* so that fewer than 4 bytes do not wake the loop again and again */
     peer_text(fd, peer);
     incoming_new(t, fd, peer, false);

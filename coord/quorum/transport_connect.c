@@ -293,7 +293,7 @@ static void tune(struct outgoing *out, uv_tcp_t *tcp)
     unsigned timeout_ms = (unsigned)out->t->timeout_ms;
     if (uv_fileno((uv_handle_t *)tcp, &fd) != 0)
         return;
-    tcp_options_set(fd);
+    tcp_options_set_urgent(fd);
     setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof(timeout_ms));
 }
 

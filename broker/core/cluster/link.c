@@ -117,6 +117,8 @@ static bool point_to_leader(struct link *l)
     client_on_lost(l->hello_client, hello_now, l);
     l->forward_client =
         client_new(l->parts.thread, a.host, a.port, l->parts.tls, "millrace-forward");
+    client_set_urgent(l->hello_client);
+    client_set_urgent(l->forward_client);
     client_free(old_hello);
     client_free(old_forward);
     return true;

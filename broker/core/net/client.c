@@ -57,7 +57,7 @@ struct client {
     char reason[200];        /* of the last failure of TLS */
     int fd;                  /* -1: not connected */
     bool connecting;
-    bool foreign;
+    bool foreign, urgent;
     bool has_name; /* the host is no numeric address */
     struct socket_buffers buffers;
     struct resolve *resolving; /* the look-up of the host's name */
@@ -327,6 +327,11 @@ void client_set_foreign(struct client *c)
     c->foreign = true;
 }
 
+void client_set_urgent(struct client *c)
+{
+    c->urgent = true;
+}
+
 void client_log_nothing(struct client *c)
 {
     c->silent = true;
@@ -405,7 +410,10 @@ static int connect_next(struct client *c)
         return rc;
     }
     int one = 1;
-    tcp_options_set(fd);
+    if (c->urgent)
+        tcp_options_set_urgent(fd);
+    else
+        tcp_options_set(fd);
     /* Discard unsent data when the connection or this process ends. Otherwise the kernel keeps
      * sending it for minutes, and a request that was given up arrives as soon as the network works
      * again. */

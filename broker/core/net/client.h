@@ -53,6 +53,8 @@ const char *client_error_text(const struct client *c, int err) ON(NET);
 /* The host is not a node of this cluster. Its name may be pointed at another server that runs
  * beside the old one, so each connection waits for a new look-up. */
 void client_set_foreign(struct client *c) ON(NET);
+/* The port is a CONTROLLER listener (tcp_options_set_urgent). */
+void client_set_urgent(struct client *c) ON(NET);
 /* The sizes count from the next connection on. */
 void client_set_buffers(struct client *c, struct socket_buffers sizes) ON(NET);
 /* For a caller that reports failures itself. */

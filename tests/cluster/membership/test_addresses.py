@@ -73,6 +73,10 @@ def test_connections_of_a_peer_that_vanished_are_closed():
     inside("peers_that_vanish")
 
 
+def test_only_the_controller_port_has_a_congestion_control_of_its_own():
+    inside("congestion_controls")
+
+
 def test_dev_has_a_console_unless_it_has_listeners_or_the_port_is_taken():
     inside("dev_and_its_console")
 
@@ -182,6 +186,21 @@ def connections(cluster, node, *which):
         cluster.network.command(node, "ss", "-Htn", "state", "established", *which),
         capture_output=True, text=True, check=True).stdout
     return {tuple(line.split()[-2:]) for line in shown.splitlines()}
+
+
+def congestion_controls(folder):
+    """With BBR, Linux doubles its pause after each lost packet, so three would end a session."""
+    usual = pathlib.Path("/proc/sys/net/ipv4/tcp_congestion_control").read_text().strip()
+    with spaces(folder, 3) as cluster:
+        def used(port):
+            shown = subprocess.run(
+                cluster.network.command(2, "ss", "-HtinO", "state", "established",
+                                        f"( sport = :{port} or dport = :{port} )"),
+                capture_output=True, text=True, check=True).stdout
+            return {re.search(r"(\w+) wscale:", line)[1] for line in shown.splitlines()}
+
+        until(lambda: used(10092) == {"reno"}, what="Reno for all hellos and Raft messages")
+        until(lambda: used(9092) == {usual}, what="the machine's choice between brokers")
 
 
 def peers_that_vanish(folder):
