@@ -44,6 +44,11 @@ enum read_right self_reading(const struct self *s)
     return now_ms < atomic_load(&s->alone_end_ms) ? READING_RECORDS : READING_NOTHING;
 }
 
+bool self_is_left_behind(const struct self *s)
+{
+    return atomic_load(&s->replaced) && self_reading(s) != READING_ALL;
+}
+
 void self_hear_time(struct self *s, struct clock_vote vote)
 {
     mutex_lock(&s->clock_lock);

@@ -30,9 +30,7 @@ struct self {
 
     _Atomic int64_t broker_epoch; /* -1: not registered yet */
     _Atomic bool fenced;
-    /* The controller has fenced it, and knows that its metadata is old. A command that it submits
-     * may get no answer. */
-    _Atomic bool stale;
+    _Atomic bool replaced; /* it has had no lease for a while, and other brokers may have one */
     /* Until this time the controller counts this node as alive (monotonic clock). */
     _Atomic int64_t lease_end_ms;
     _Atomic int64_t read_lease_end_ms; /* until this time no controller can have fenced it */
@@ -62,6 +60,10 @@ bool self_has_lease(const struct self *s);
 bool self_lease_may_return(const struct self *s, int64_t session_ms);
 
 enum read_right self_reading(const struct self *s);
+
+/* Returns true if the others may have gone on without this node. Its metadata may be old then, and
+ * a command that it submits may get no answer. */
+bool self_is_left_behind(const struct self *s);
 
 /* --- The time. See replication/replicas/node_clock.h. Any thread. --- */
 

@@ -247,6 +247,57 @@ static void brokers_take(struct cluster *c, const struct metadata_response *m)
         learn(c, broker->node_id, broker->host, broker->port);
 }
 
+static bool metadata_try(struct cluster *c, struct channel *channel,
+                         const struct metadata_request *in, struct metadata_response *out)
+{
+    int16_t version = channel_version(channel, API_METADATA, METADATA_VERSION);
+    return version >= 0 &&
+           channel_ask(channel, API_METADATA, version, in, &c->arena, out, CONNECT_AGAIN_MS) == 0;
+}
+
+static const struct metadata_broker *other_next(struct cluster *c,
+                                                const struct metadata_response *m)
+{
+    for (int32_t i = 0; i < m->brokers_count; i++) {
+        const struct metadata_broker *b = &m->brokers[c->tried++ % (size_t)m->brokers_count];
+        if (b->node_id != m->left_behind)
+            return b;
+    }
+    return NULL;
+}
+
+/* A broker that is left behind may not know the leaders. Another one that does becomes the first,
+ * and `out` becomes its answer. Each call tries only one, because they may all be down. */
+static void first_replace(struct cluster *c, const struct metadata_request *in,
+                          struct metadata_response *out)
+{
+    const struct metadata_broker *b = out->left_behind >= 0 ? other_next(c, out) : NULL;
+    if (b == NULL)
+        return;
+    char *host = slice_to_text(b->host);
+    struct channel *other = connect_again(c, host, b->port);
+    free(host);
+    struct metadata_response better;
+    if (other == NULL || !metadata_try(c, other, in, &better) || better.left_behind >= 0) {
+        channel_close(other);
+        return;
+    }
+    channel_close(c->first);
+    c->first = other;
+    *out = better;
+}
+
+static int leaders_ask(struct cluster *c, const struct metadata_request *in,
+                       struct metadata_response *out)
+{
+    int status = cluster_ask(c, NULL, API_METADATA, METADATA_VERSION, in, out);
+    if (status == STATUS_DONE) {
+        first_replace(c, in, out);
+        brokers_take(c, out);
+    }
+    return status;
+}
+
 int cluster_metadata(struct cluster *c, const struct slice *names, int32_t count,
                      struct metadata_response *out)
 {
@@ -270,9 +321,10 @@ int cluster_topics(struct cluster *c, const struct slice *names, int32_t count,
                    struct metadata_response *out)
 {
     int64_t deadline_ms = clock_monotonic_ms() + REQUEST_TIMEOUT_MS;
+    struct metadata_request in = question(c, names, count);
     int status;
     do
-        status = cluster_metadata(c, names, count, out);
+        status = leaders_ask(c, &in, out);
     while (status == STATUS_DONE && cluster_again(error_of_coming(out), deadline_ms));
     for (int32_t i = 0; status == STATUS_DONE && i < out->topics_count; i++)
         if (out->topics[i].error_code != ERR_NONE)
@@ -302,11 +354,8 @@ bool cluster_metadata_again(struct cluster *c, const struct slice *names, int32_
     struct metadata_request in = question(c, names, count);
     if (!first_again(c))
         return false;
-    int16_t version = channel_version(c->first, API_METADATA, METADATA_VERSION);
-    int rc = version < 0 ? -EPROTO
-                         : channel_ask(c->first, API_METADATA, version, &in, &c->arena, out,
-                                       CONNECT_AGAIN_MS);
-    if (rc == 0) {
+    if (metadata_try(c, c->first, &in, out)) {
+        first_replace(c, &in, out);
         brokers_take(c, out);
         return true;
     }
@@ -376,7 +425,7 @@ int cluster_topic_await(struct cluster *c, const struct metadata_request *in, in
     int64_t deadline_ms = clock_monotonic_ms() + timeout_ms;
     int16_t error;
     do {
-        int status = cluster_ask(c, NULL, API_METADATA, 12, in, out);
+        int status = leaders_ask(c, in, out);
         if (status != STATUS_DONE)
             return status;
         error = out->topics_count == 1 ? out->topics->error_code : ERR_UNKNOWN_TOPIC_OR_PARTITION;

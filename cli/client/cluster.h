@@ -27,6 +27,7 @@ struct cluster {
     VEC(struct address) servers; /* of bootstrap.servers */
     struct arena arena;          /* answers live until the command's end */
     struct channel *first;
+    size_t tried; /* brokers, in place of a first one that is left behind */
     VEC(struct cluster_node) nodes;
     bool json;
     int64_t wait_ms;   /* how long cluster_start() waits for a broker that is not there yet */
@@ -54,7 +55,8 @@ int cluster_coordinator(struct cluster *c, struct slice group, struct channel **
 /* Asks for topics by name; count -1: all. Also learns where the brokers are. */
 int cluster_metadata(struct cluster *c, const struct slice *names, int32_t count,
                      struct metadata_response *out) MUST_CHECK;
-/* The same, but a topic with an error ends the command. */
+/* The same, but a topic with an error ends the command. This function and the others that look for
+ * leaders replace a first broker that is left behind. */
 int cluster_topics(struct cluster *c, const struct slice *names, int32_t count,
                    struct metadata_response *out) MUST_CHECK;
 

@@ -54,8 +54,7 @@ static int topic_find(struct records_producer *p)
         p->parts[i].leader = p->parts[i].asked = -1;
     }
     p->sticky = any_partition(p->parts_count);
-    status = cluster_metadata(c, &p->topic, 1, &m); /* learns where the brokers are */
-    return status == STATUS_DONE && m.topics_count == 1 ? leaders_take(p, m.topics) : status;
+    return leaders_take(p, m.topics);
 }
 
 static int id_get(struct records_producer *p)

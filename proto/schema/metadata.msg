@@ -38,3 +38,4 @@ response
   error_code                     int16           13+   ignorable
   generation                     int64           9+    tag=10000 default=-1  # our own: of restores
   schemas_stamp                  int64           9+    tag=10001  # comes with it: registry_stamp()
+  left_behind                    int32           9+    tag=10002 default=-1  # this node, if it is

@@ -13,6 +13,7 @@ import sys
 import time
 import traceback
 
+import newcomers
 from millrace_cluster import SLOWER
 from network import Network
 from raw.wire import Closed
@@ -168,6 +169,7 @@ def harmed(harm, victim, new_rig):
 
 CELLS = {f"{name}:{victim}": functools.partial(harmed, harm, victim)
          for name, harm in HARMS.items() for victim in harm.victims}
+CELLS["newcomers"] = newcomers.stuck
 
 
 def run(binary, folder, name):

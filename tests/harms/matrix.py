@@ -29,8 +29,9 @@ def lacking():
 
 
 def sample(names, seed):
-    """Draws one cell of each harm."""
-    drawn = {}
+    """Draws one cell of each harm. A cell without a choice of victims always runs."""
+    drawn = {name: name for name in names if ":" not in name}
+    names = [name for name in names if name not in drawn]
     for name in random.Random(seed).sample(names, len(names)):
         drawn.setdefault(name.partition(":")[0], name)
     return list(drawn.values())

@@ -22,6 +22,7 @@ struct health_reports {
     struct health_standstill stood;
     int64_t probed_ms, turned_ms;
     int64_t needed_ms;        /* the last time at which clients had no better broker to go to */
+    bool stale;               /* the controller has fenced it, because its metadata is old */
     bool held_up;             /* a folder that hangs holds up a network thread */
     enum demotion_kind worst; /* its state since it last had a lease, or REPLACED */
 };
@@ -82,7 +83,7 @@ static bool is_replaced(struct health_reports *h, bool leased) ON(NET)
     h->turned_ms = now_ms;
     if (leased || paused || pings_most_are_down(h->pings))
         h->needed_ms = now_ms;
-    return h->parts->self->stale || now_ms - h->needed_ms >= h->session_ms;
+    return h->stale || now_ms - h->needed_ms >= h->session_ms;
 }
 
 /* Requests that wait on a broker without roles may never end, and a network thread may hang in a
@@ -90,8 +91,9 @@ static bool is_replaced(struct health_reports *h, bool leased) ON(NET)
  * time that its state gets worse. A slow broker answers them itself. */
 static void clients_release(struct health_reports *h, const struct image *img) ON(NET)
 {
-    const struct self *self = h->parts->self;
+    struct self *self = h->parts->self;
     bool leased = self_has_lease(self), replaced = is_replaced(h, leased);
+    atomic_store(&self->replaced, replaced);
     enum demotion_kind state = replaced ? REPLACED : broker_demotion(img, self->id);
     if (state > MAX(h->worst, (enum demotion_kind)DEMOTION_SLOW) && !atomic_load(&self->resigned)) {
         LOG_INFO("closing the connections of clients", "reason=%s",
@@ -159,7 +161,7 @@ void health_reports_send(struct health_reports *h, struct arena *arena,
 
 bool health_reports_take(struct health_reports *h, const struct broker_hello_response *r)
 {
-    h->parts->self->stale = r->fenced && r->lease_ms == 0;
+    h->stale = r->fenced && r->lease_ms == 0;
     bool changed = h->advice.folders != (uint64_t)r->sick_folders;
     h->advice = (struct health_advice){.measure = r->measure, .folders = (uint64_t)r->sick_folders};
     replica_throttle_pause(h->parts->throttle, r->pauses_copying);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "broker/core/requests/dead_end.h"
 #include "coord/image/image_mirrors.h"
 #include "coord/metadata/command.h"
 
@@ -67,8 +68,8 @@ void producer_ids_next(struct producer_ids *ids, struct request *req, int64_t ti
         done(req, ERR_NONE, id);
         return;
     }
-    if (req->parts->self->stale) { /* after an error, Java's producer would ask here again */
-        request_refuse(req, "this broker's metadata is old, so it has no producer id");
+    if (dead_end_sends_away(req)) { /* after an error, Java's producer would ask here again */
+        request_reply_silently(req, true);
         return;
     }
     struct producer_id_wait *wait = arena_need(&req->arena, sizeof(*wait));

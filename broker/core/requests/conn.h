@@ -139,6 +139,7 @@ struct conn {
     int refs; /* one until it is closed, and one for each request; requests may outlive it */
     int64_t opened_us;
     int64_t last_active_ms;
+    int64_t served_ms; /* when it was opened, or its records ended; INT64_MAX: it gets some */
     int64_t commit_us; /* for the audit: its last commit from outside a group; 0: none */
     uint32_t commit_hash;
     char peer[64];       /* address:port, for log lines */
@@ -186,6 +187,8 @@ void conns_bar(struct conns *all, struct slice user);
 /* Ends the connections of clients and followers, even if their threads hang. An administrator waits
  * for the answer, because until then the change may still take effect. Any thread. */
 void conns_disconnect(struct conns *all);
+/* Whether its client is one of Millrace's commands. */
+bool conn_is_of_command(const struct conn *c);
 /* Closes the connection now and abandons its parked requests. `reason` goes into the log line. With
  * NULL nothing is logged, for example when the client left. */
 void conn_close(struct conn *c, const char *reason) ON(NET);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "broker/core/requests/access.h"
+#include "broker/core/requests/dead_end.h"
 #include "broker/core/requests/login.h"
 #include "broker/core/requests/proxy.h"
 #include "broker/core/requests/request_gate.h"
@@ -261,6 +262,6 @@ void dispatch(struct request *req)
     if ((req->handler->flags & ~HANDLER_OWN) == HANDLER_PUBLIC &&
         request_quota(req, QUOTA_REQUEST).rate > 0)
         req->run_us = req->start_us;
-    if (!is_forbidden(req))
+    if (!is_forbidden(req) && !dead_end_closes(req))
         request_gate_pass(req);
 }

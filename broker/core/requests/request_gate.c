@@ -70,7 +70,7 @@ static bool awaits_start(const struct request *req) ON(NET)
     const struct self *self = req->parts->self;
     if (atomic_load(&self->cluster_start) == CLUSTER_STARTED)
         return false;
-    return !atomic_load(&self->fenced) || strcmp(req->conn->software_name, "millrace-cli") != 0 ||
+    return !atomic_load(&self->fenced) || !conn_is_of_command(req->conn) ||
            strcmp(req->conn->software_version, "1") != 0 || handler_administers(req->handler);
 }
 

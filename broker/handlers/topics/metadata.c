@@ -31,27 +31,10 @@ static bool lists_departed(const struct request *req)
     return strcmp(req->conn->software_name, "apache-kafka-java") != 0;
 }
 
-/* A stale node is fenced, but its image does not say so. If it listed itself, Java's clients would
- * go on asking it for the leaders. Millrace's commands may be meant for just this node. */
-static bool sends_away(const struct request *req)
+static bool all_fenced(const struct image *img)
 {
-    return req->node->self.stale && strcmp(req->conn->software_name, "millrace-cli") != 0;
-}
-
-static bool is_hidden(const struct request *req, int32_t node_id)
-{
-    return node_id == req->node->self.id && sends_away(req);
-}
-
-static bool is_fenced(const struct request *req, const struct image_broker *b)
-{
-    return b->fenced || is_hidden(req, b->node_id);
-}
-
-static bool all_fenced(const struct request *req)
-{
-    FOR_EACH (b, req->image->brokers, req->image->brokers_count)
-        if (!is_fenced(req, *b))
+    for (int i = 0; i < img->brokers_count; i++)
+        if (!img->brokers[i]->fenced)
             return false;
     return true;
 }
@@ -61,14 +44,14 @@ static bool all_fenced(const struct request *req)
 static void brokers_fill(struct request *req, struct metadata_response *out)
 {
     const struct image *img = req->image;
-    bool departed = lists_departed(req), all = departed && all_fenced(req);
+    bool departed = lists_departed(req), all = departed && all_fenced(img);
     out->brokers = metadata_broker_array(&req->arena, img->brokers_count);
     CHECK(out->brokers != NULL);
     for (int i = 0; i < img->brokers_count; i++) {
         const struct image_broker *b = img->brokers[i];
         struct metadata_broker *o = &out->brokers[out->brokers_count];
-        bool listed = all || !is_fenced(req, b) ||
-                      (departed && wiring_left_lately(req->node->wiring, b->node_id));
+        bool listed =
+            all || !b->fenced || (departed && wiring_left_lately(req->node->wiring, b->node_id));
         if (!listed || !request_endpoint(req, b, &o->host, &o->port))
             continue;
         o->node_id = b->node_id;
@@ -81,14 +64,14 @@ static void partition_fill(struct request *req, const struct image_partition *p,
                            struct metadata_partition *o)
 {
     o->partition_index = index;
-    o->leader_id = is_hidden(req, p->leader) ? -1 : p->leader;
+    o->leader_id = p->leader;
     o->leader_epoch = p->leader_epoch;
     o->replica_nodes = p->replicas;
     o->replica_nodes_count = p->replicas_count;
     o->isr_nodes = p->isr;
     o->isr_nodes_count = p->isr_count;
     o->offline_replicas = request_offline_replicas(req, p, &o->offline_replicas_count);
-    if (o->leader_id < 0)
+    if (p->leader < 0)
         o->error_code = ERR_LEADER_NOT_AVAILABLE;
 }
 
@@ -146,7 +129,8 @@ static enum error_code missing_error(struct request *req, const struct metadata_
     if (err != ERR_NONE)
         return err;
     /* Clients give up on an unknown topic, but wait for a leader. */
-    bool may_exist = sends_away(req) || topic_create_is_coming(req, in->name, created);
+    bool may_exist =
+        self_is_left_behind(&req->node->self) || topic_create_is_coming(req, in->name, created);
     return may_exist ? ERR_LEADER_NOT_AVAILABLE : ERR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
@@ -261,6 +245,8 @@ static void finish(struct request *req)
     }
     struct metadata_response *out = req->out;
     out->controller_id = controller_told(req);
+    if (self_is_left_behind(&req->node->self) && conn_is_of_command(req->conn))
+        out->left_behind = req->node->self.id;
     out->cluster_authorized_operations = in->include_cluster_authorized_operations
                                              ? access_operations_of_cluster(req)
                                              : OPERATIONS_NOT_ASKED;
@@ -358,7 +344,7 @@ HANDLER(metadata)
         refuse_all(req, in, out);
         return;
     }
-    if (req->image != NULL && !req->node->self.stale && create_missing(req, in))
+    if (req->image != NULL && !self_is_left_behind(&req->node->self) && create_missing(req, in))
         return;
     finish(req);
 }

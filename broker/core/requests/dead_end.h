@@ -1,0 +1,23 @@
+/*
+ * Keeps clients from staying with a broker that is left behind (self_is_left_behind).
+ *
+ * Its metadata may still name it as a leader or coordinator. A client that it refuses asks for new
+ * metadata on a connection that it has, so it asks the same broker again, for ever. Only a client
+ * that has lost its connection tries another broker. So this broker serves a connection for one
+ * session, and then closes it at the next request that depends on its metadata.
+ *
+ * It may also be the last broker that runs, and then consumers need it. So a connection stays while
+ * it gets records, and its session begins when they end.
+ *
+ * Millrace's commands may be meant for just this node. They stay, and Metadata tells them.
+ */
+#pragma once
+
+#include "broker/core/requests/request.h"
+
+/* Whether the request's client should try another broker. */
+bool dead_end_sends_away(const struct request *req) ON(NET);
+/* If so, and if its time is up, this ends the request and its connection, and returns true. */
+bool dead_end_closes(struct request *req) ON(NET) MUST_CHECK;
+/* Call it with each answer to a Fetch. */
+void dead_end_note_fetch(struct conn *c, bool has_records) ON(NET);

@@ -1,0 +1,131 @@
+"""A broker has not learned that it has lost its roles, because it is cut off or cannot store the
+metadata. Clients that stay with the first broker that answers must be sent to the others.
+
+tests/harms/newcomers.py has the clients themselves.
+"""
+import subprocess
+import time
+
+import pytest
+
+from millrace_cluster import until
+from model import MODEL
+from raw import api, groups
+from raw.records import batch
+from raw.wire import Closed
+
+LEADER_NOT_AVAILABLE, NOT_LEADER = 5, 6
+SESSION_S, STEP_S = 1.5, 0.1
+OLD, NEWS = b"written before", b"written afterwards"
+
+
+def cut_off(cluster, node, on):
+    for other in set(cluster.ids()) - {node}:
+        MODEL.links[node][other].is_cut = MODEL.links[other][node].is_cut = on
+
+
+def fill(cluster, node, on):
+    cluster.disk(node).capacity_bytes = 1 if on else cluster.disk(node % 3 + 1).capacity_bytes
+
+
+@pytest.fixture
+def settings():
+    return {"auto_create_topics_enable": "true"}
+
+
+@pytest.fixture(params=[cut_off, fill])
+def harm(request):
+    return request.param
+
+
+def leave_behind(cluster, harm):
+    node, other = sorted(set(cluster.ids()) - {cluster.controller()})
+    cluster.create_on("t", [node, other], min_insync_replicas="1")
+    cluster.write("t", [OLD])
+    harm(cluster, node, True)
+    until(lambda: "clients reason=no_lease" in cluster.log(node), what="its fence")
+    with cluster.connect(other) as conn:
+        until(lambda: api.produce(conn, "t", batch([NEWS])).error == 0, what="another leader")
+    return node
+
+
+@pytest.fixture
+def behind(cluster, harm):
+    return leave_behind(cluster, harm)
+
+
+def closed_after_s(conn, ask):
+    began_at = time.monotonic()
+    with pytest.raises(Closed):
+        for _ in range(100):
+            ask(conn)
+            time.sleep(STEP_S)
+    return time.monotonic() - began_at
+
+
+@pytest.mark.parametrize("ask, sessions", [
+    pytest.param(lambda conn: api.produce(conn, "t", batch([b"refused"])), 1, id="produce"),
+    pytest.param(lambda conn: api.fetch(conn, [("t", 0, 1)]), 1, id="fetch"),
+    pytest.param(lambda conn: api.list_offsets(conn, "t", -1), 1, id="offsets"),
+    pytest.param(lambda conn: groups.find_coordinator(conn, "group"), 1, id="coordinator"),
+    pytest.param(lambda conn: api.metadata(conn, ["t"]), 2, id="metadata"),
+    pytest.param(api.init_producer_id, 0, id="producer_id")])
+def test_it_closes_a_connection_that_depends_on_its_metadata(cluster, behind, ask, sessions):
+    with cluster.connect(behind) as conn:
+        assert closed_after_s(conn, ask) == pytest.approx(sessions * SESSION_S, abs=2 * STEP_S)
+
+
+def test_it_leaves_an_unknown_topic_to_the_others(cluster, behind):
+    with cluster.connect(behind) as conn:
+        answer = api.metadata(conn, ["new"], auto_create=True)
+    assert [topic.error for topic in answer.topics] == [LEADER_NOT_AVAILABLE]
+
+
+def test_it_keeps_connections_again_when_it_is_back(cluster, harm, behind):
+    with cluster.connect(behind) as conn:
+        harm(cluster, behind, False)
+        cluster.await_isr("t", 2)
+        time.sleep(2 * SESSION_S)
+        assert api.metadata(conn, ["t"]).topics[0].error == 0
+        assert api.init_producer_id(conn).error == 0
+
+
+def test_a_slow_consumer_keeps_its_connection_until_its_records_end(cluster):
+    with cluster.connect(leave_behind(cluster, cut_off)) as conn:
+        for _ in range(3):
+            assert OLD in api.fetch(conn, [("t", 0, 0)]).partitions[0].records
+            time.sleep(2 * SESSION_S)
+        assert closed_after_s(conn, lambda conn: api.fetch(conn, [("t", 0, 1)])) >= SESSION_S
+
+
+def test_a_broker_that_knows_that_there_is_no_quorum_closes_nothing(cluster):
+    cluster.create_on("t", [1, 2, 3])
+    for node in 2, 3:
+        cluster.kill(node)
+    with cluster.connect(1) as conn:
+        time.sleep(5 * SESSION_S)
+        assert api.produce(conn, "t", batch([b"refused"])).error == NOT_LEADER
+        assert api.metadata(conn, ["t"]).topics[0].error == 0
+
+
+def test_commands_reach_it_but_read_and_write_through_the_others(cluster, behind, tmp_path):
+    def output(*words):
+        return subprocess.run([cluster.binary, *words, "-b", cluster.address(behind)], check=True,
+                              stdout=subprocess.PIPE, timeout=10).stdout
+
+    assert output("config", "get", "broker", str(behind))
+    (tmp_path / "record").write_text("a line")
+    output("produce", "t", str(tmp_path / "record"))
+    assert output("consume", "t", "--exit").splitlines() == [OLD, NEWS, b"a line"]
+
+
+def test_a_command_that_reads_there_goes_on_with_the_next_leader(cluster):
+    node, other = 1, 2  # after a lost connection, a command tries the lowest id first
+    cluster.create_on("t", [node, other], min_insync_replicas="1")
+    with subprocess.Popen([cluster.binary, "consume", "t", "--count", "1", "--timeout", "15000",
+                           "-b", cluster.address(node)], stdout=subprocess.PIPE) as reader:
+        time.sleep(SESSION_S)
+        cut_off(cluster, node, True)
+        with cluster.connect(other) as conn:
+            until(lambda: api.produce(conn, "t", batch([NEWS])).error == 0, what="another leader")
+        assert reader.communicate()[0].splitlines() == [NEWS]
