@@ -11,6 +11,8 @@
 #define AGAIN_MS           50
 #define START_AGAIN_MS     250
 #define CONNECT_AGAIN_MS   3000
+#define REPLACE_MS         500 /* for each step of a connection to a better broker */
+#define REPLACE_PAUSES     10  /* after a failed try, it waits for so many times its duration */
 #define METADATA_VERSION   12
 
 /* A wrong address behind a good one only gives a warning, because it may never be needed. */
@@ -88,16 +90,22 @@ void cluster_stop(struct cluster *c)
 
 /* Connects without printing errors. The timeout is short, because the other brokers are not served
  * meanwhile. */
-static struct channel *connect_again(const struct cluster *c, const char *host, int32_t port)
+static struct channel *connect_within(const struct cluster *c, const char *host, int32_t port,
+                                      int64_t timeout_ms)
 {
     struct channel *channel = NULL;
     struct buffer why = {0};
     struct login_rules rules = c->rules;
-    rules.connect_ms = MIN(rules.connect_ms, CONNECT_AGAIN_MS);
+    rules.connect_ms = MIN(rules.connect_ms, timeout_ms);
     if (channel_open(&rules, host, port, &channel, &why) < 0)
         channel = NULL;
     buffer_deinit(&why);
     return channel;
+}
+
+static struct channel *connect_again(const struct cluster *c, const char *host, int32_t port)
+{
+    return connect_within(c, host, port, CONNECT_AGAIN_MS);
 }
 
 /* Connects to the next broker that answers. */
@@ -267,19 +275,23 @@ static const struct metadata_broker *other_next(struct cluster *c,
 }
 
 /* A broker that is left behind may not know the leaders. Another one that does becomes the first,
- * and `out` becomes its answer. Each call tries only one, because they may all be down. */
+ * and `out` becomes its answer. They may all be down, and then the tries must not hold up the
+ * reading from this one. */
 static void first_replace(struct cluster *c, const struct metadata_request *in,
                           struct metadata_response *out)
 {
-    const struct metadata_broker *b = out->left_behind >= 0 ? other_next(c, out) : NULL;
+    int64_t began_ms = clock_monotonic_ms();
+    bool is_due = out->left_behind >= 0 && began_ms >= c->replace_ms;
+    const struct metadata_broker *b = is_due ? other_next(c, out) : NULL;
     if (b == NULL)
         return;
     char *host = slice_to_text(b->host);
-    struct channel *other = connect_again(c, host, b->port);
+    struct channel *other = connect_within(c, host, b->port, REPLACE_MS);
     free(host);
     struct metadata_response better;
     if (other == NULL || !metadata_try(c, other, in, &better) || better.left_behind >= 0) {
         channel_close(other);
+        c->replace_ms = began_ms + (clock_monotonic_ms() - began_ms) * (1 + REPLACE_PAUSES);
         return;
     }
     channel_close(c->first);

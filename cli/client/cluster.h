@@ -27,7 +27,8 @@ struct cluster {
     VEC(struct address) servers; /* of bootstrap.servers */
     struct arena arena;          /* answers live until the command's end */
     struct channel *first;
-    size_t tried; /* brokers, in place of a first one that is left behind */
+    size_t tried;       /* brokers, in place of a first one that is left behind */
+    int64_t replace_ms; /* the next one is not tried before */
     VEC(struct cluster_node) nodes;
     bool json;
     int64_t wait_ms;   /* how long cluster_start() waits for a broker that is not there yet */

@@ -106,6 +106,7 @@ static int loop(struct reader *r, struct printer *p)
 {
     int status = STATUS_DONE;
     int wait_ms;
+    p->printed_ms = clock_monotonic_ms(); /* finding the leaders may have taken long */
     while (status == STATUS_DONE && !r->stopped && !reader_is_done(r) && p->error == 0 &&
            (wait_ms = printer_patience_ms(p, WAIT_MS)) > 0 && (status = interrupts_seen()) == 0) {
         status = reader_turn(r, wait_ms);

@@ -4,7 +4,7 @@ import concurrent.futures
 import subprocess
 import time
 
-from confluent_kafka import OFFSET_BEGINNING, Consumer, Producer, TopicPartition
+from confluent_kafka import Consumer, Producer, TopicPartition
 
 import harms
 import jvm
@@ -40,7 +40,7 @@ def librdkafka_writes(address, idempotent):
 def librdkafka_reads(address):
     consumer = Consumer({"bootstrap.servers": address, "group.id": "unused", "log_level": 0,
                          "enable.auto.commit": False})
-    consumer.assign([TopicPartition(TOPIC, 0, OFFSET_BEGINNING)])
+    consumer.assign([TopicPartition(TOPIC, 0, 1)])  # where the old leader's log ends
     end_s = time.monotonic() + PATIENCE_S
     while time.monotonic() < end_s:
         if any(message.value() == NEWS for message in consumer.consume(10, 0.1)):

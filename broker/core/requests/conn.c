@@ -279,7 +279,7 @@ void conn_open(const struct accepted *a)
     c->stranger = listener_strangers(listener) != NULL;
     c->login = login_new(listener, config_number(all->parts.config, CONFIG_LOGIN_TIMEOUT_MS));
     c->opened_us = a->at_us;
-    c->last_active_ms = c->served_ms = clock_monotonic_ms();
+    c->last_active_ms = clock_monotonic_ms();
     c->tls = listener_tls(listener) != NULL ? tls_accept(listener_tls(listener), fd) : a->tls;
     c->ahead = (struct read_ahead){.tls = c->tls, .small = true};
     output_init(&c->output, c->tls);
@@ -374,6 +374,11 @@ void conns_disconnect(struct conns *all)
 bool conn_is_of_command(const struct conn *c)
 {
     return strcmp(c->software_name, "millrace-cli") == 0;
+}
+
+bool conn_is_of_java(const struct conn *c)
+{
+    return strcmp(c->software_name, "apache-kafka-java") == 0;
 }
 
 /* --- From thread to thread --- */

@@ -139,7 +139,7 @@ struct conn {
     int refs; /* one until it is closed, and one for each request; requests may outlive it */
     int64_t opened_us;
     int64_t last_active_ms;
-    int64_t served_ms; /* when it was opened, or its records ended; INT64_MAX: it gets some */
+    bool has_read;     /* a Fetch has got records */
     int64_t commit_us; /* for the audit: its last commit from outside a group; 0: none */
     uint32_t commit_hash;
     char peer[64];       /* address:port, for log lines */
@@ -189,6 +189,7 @@ void conns_bar(struct conns *all, struct slice user);
 void conns_disconnect(struct conns *all);
 /* Whether its client is one of Millrace's commands. */
 bool conn_is_of_command(const struct conn *c);
+bool conn_is_of_java(const struct conn *c); /* Apache Kafka's own client */
 /* Closes the connection now and abandons its parked requests. `reason` goes into the log line. With
  * NULL nothing is logged, for example when the client left. */
 void conn_close(struct conn *c, const char *reason) ON(NET);

@@ -1,14 +1,14 @@
 /* Decides which connections a broker closes while it is left behind. */
 #include "broker/core/requests/dead_end.h"
 
+#include "broker/core/requests/dispatch.h"
 #include "broker/core/requests/server.h"
-#include "proto/base/clock.h"
 
 /* After how many sessions such a request closes its connection; 0: never. Metadata comes last,
  * because a client that loses it connects to the old leader again before it repeats it. */
-static int sessions_for(int16_t key)
+static int sessions_for(const struct request *req)
 {
-    switch (key) {
+    switch (req->header.api_key) {
     case API_PRODUCE:
     case API_FETCH:
     case API_SHARE_FETCH:
@@ -19,7 +19,7 @@ static int sessions_for(int16_t key)
     case API_METADATA:
         return 2;
     default:
-        return 0;
+        return handler_administers(req->handler) ? 1 : 0;
     }
 }
 
@@ -31,17 +31,12 @@ bool dead_end_sends_away(const struct request *req)
 
 bool dead_end_closes(struct request *req)
 {
-    if (!dead_end_sends_away(req))
+    if (!dead_end_sends_away(req) || (req->conn->has_read && !conn_is_of_java(req->conn)))
         return false;
-    int64_t kept_ms = sessions_for(req->header.api_key) *
-                      config_number(req->parts->config, CONFIG_SESSION_TIMEOUT_MS);
-    if (kept_ms == 0 || clock_monotonic_ms() - kept_ms < req->conn->served_ms)
+    int64_t kept_ms =
+        sessions_for(req) * config_number(req->parts->config, CONFIG_SESSION_TIMEOUT_MS);
+    if (kept_ms == 0 || (req->start_us - req->conn->opened_us) / 1000 < kept_ms)
         return false;
     request_reply_silently(req, true);
     return true;
-}
-
-void dead_end_note_fetch(struct conn *c, bool has_records)
-{
-    c->served_ms = has_records ? INT64_MAX : MIN(c->served_ms, clock_monotonic_ms());
 }

@@ -6,8 +6,9 @@
  * that has lost its connection tries another broker. So this broker serves a connection for one
  * session, and then closes it at the next request that depends on its metadata.
  *
- * It may also be the last broker that runs, and then consumers need it. So a connection stays while
- * it gets records, and its session begins when they end.
+ * It may also be the last broker that runs, and then consumers need it. Java's just connect again.
+ * But kcat would end, and drop the records that it has not printed yet. So a connection of any
+ * other client stays once it has got records.
  *
  * Millrace's commands may be meant for just this node. They stay, and Metadata tells them.
  */
@@ -19,5 +20,3 @@
 bool dead_end_sends_away(const struct request *req) ON(NET);
 /* If so, and if its time is up, this ends the request and its connection, and returns true. */
 bool dead_end_closes(struct request *req) ON(NET) MUST_CHECK;
-/* Call it with each answer to a Fetch. */
-void dead_end_note_fetch(struct conn *c, bool has_records) ON(NET);

@@ -104,8 +104,7 @@ static void send_away(struct request *req, const struct api_versions_request *in
                       struct api_versions_response *out)
 {
     thread_assert(&NET);
-    if (strcmp(req->conn->software_name, "apache-kafka-java") == 0 &&
-        slice_equal(in->cluster_id, req->image->cluster_id)) {
+    if (conn_is_of_java(req->conn) && slice_equal(in->cluster_id, req->image->cluster_id)) {
         request_refuse(req, "it was meant for another broker, which had this address");
         return;
     }

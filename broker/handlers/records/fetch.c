@@ -23,7 +23,6 @@
  */
 #include "broker/core/config/node_settings.h"
 #include "broker/core/requests/access.h"
-#include "broker/core/requests/dead_end.h"
 #include "broker/core/requests/login.h"
 #include "broker/core/requests/request.h"
 #include "broker/core/requests/request_quota.h"
@@ -198,12 +197,10 @@ static void answer(struct request *req, struct fetch_state *st, struct watcher *
     struct fetch_response *out = req->out;
     struct fetch_news *news = arena_need(&req->arena, sizeof(*news) * (size_t)st->plan.count);
     int64_t now_ms = clock_monotonic_ms();
-    bool has_records = false;
     for (int i = 0; i < st->plan.count; i++) {
         news[i] = news_of(req, st, i, watcher);
-        has_records |= news[i].records;
+        req->conn->has_read |= news[i].records;
     }
-    dead_end_note_fetch(req->conn, has_records);
     sources_release(st, true);
     enum error_code err = fetch_sessions_end(node->fetch_sessions, &st->plan, news,
                                              st->replica_id >= 0, now_ms, &out->session_id);

@@ -3,6 +3,7 @@
 #include "broker/core/cluster/suspects.h"
 #include "broker/core/cluster/wiring.h"
 #include "broker/core/requests/access.h"
+#include "broker/core/requests/dead_end.h"
 #include "broker/core/requests/request.h"
 #include "broker/features/mirror/task/choice.h"
 #include "broker/features/offsets_topic/topic.h"
@@ -28,7 +29,7 @@
  * names, so the Java client is the one that is excluded. */
 static bool lists_departed(const struct request *req)
 {
-    return strcmp(req->conn->software_name, "apache-kafka-java") != 0;
+    return !conn_is_of_java(req->conn);
 }
 
 static bool all_fenced(const struct image *img)
@@ -129,8 +130,7 @@ static enum error_code missing_error(struct request *req, const struct metadata_
     if (err != ERR_NONE)
         return err;
     /* Clients give up on an unknown topic, but wait for a leader. */
-    bool may_exist =
-        self_is_left_behind(&req->node->self) || topic_create_is_coming(req, in->name, created);
+    bool may_exist = dead_end_sends_away(req) || topic_create_is_coming(req, in->name, created);
     return may_exist ? ERR_LEADER_NOT_AVAILABLE : ERR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 

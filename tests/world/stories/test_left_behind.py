@@ -16,6 +16,7 @@ from raw.wire import Closed
 
 LEADER_NOT_AVAILABLE, NOT_LEADER = 5, 6
 SESSION_S, STEP_S = 1.5, 0.1
+BATCHES = 20
 OLD, NEWS = b"written before", b"written afterwards"
 
 
@@ -68,6 +69,7 @@ def closed_after_s(conn, ask):
     pytest.param(lambda conn: api.fetch(conn, [("t", 0, 1)]), 1, id="fetch"),
     pytest.param(lambda conn: api.list_offsets(conn, "t", -1), 1, id="offsets"),
     pytest.param(lambda conn: groups.find_coordinator(conn, "group"), 1, id="coordinator"),
+    pytest.param(lambda conn: api.delete_records(conn, "t", 0), 1, id="change"),
     pytest.param(lambda conn: api.metadata(conn, ["t"]), 2, id="metadata"),
     pytest.param(api.init_producer_id, 0, id="producer_id")])
 def test_it_closes_a_connection_that_depends_on_its_metadata(cluster, behind, ask, sessions):
@@ -90,12 +92,38 @@ def test_it_keeps_connections_again_when_it_is_back(cluster, harm, behind):
         assert api.init_producer_id(conn).error == 0
 
 
-def test_a_slow_consumer_keeps_its_connection_until_its_records_end(cluster):
+def test_a_consumer_that_has_got_records_keeps_its_connection(cluster):
     with cluster.connect(leave_behind(cluster, cut_off)) as conn:
+        assert OLD in api.fetch(conn, [("t", 0, 0)]).partitions[0].records
         for _ in range(3):
-            assert OLD in api.fetch(conn, [("t", 0, 0)]).partitions[0].records
             time.sleep(2 * SESSION_S)
-        assert closed_after_s(conn, lambda conn: api.fetch(conn, [("t", 0, 1)])) >= SESSION_S
+            assert api.fetch(conn, [("t", 0, 1)]).partitions[0].error == NOT_LEADER
+
+
+def test_javas_consumer_is_sent_away_even_then(cluster):
+    with cluster.connect(leave_behind(cluster, cut_off)) as conn:
+        api.api_versions(conn, 3, name="apache-kafka-java")
+        assert closed_after_s(conn, lambda conn: api.fetch(conn, [("t", 0, 0)])) < 2 * SESSION_S
+
+
+def test_commands_read_from_the_last_machine_without_waiting_for_the_others(cluster):
+    """One partition is at its end, so `consume` looks for a newer leader all the time."""
+    def run(*words):
+        began_at = time.monotonic()
+        done = subprocess.run([cluster.binary, *words, "-b", cluster.address(1)],
+                              capture_output=True, check=False)
+        return done, time.monotonic() - began_at
+
+    cluster.create_on("t", [1, 2, 3], [1, 2, 3])
+    for _ in range(BATCHES):
+        cluster.write("t", [b"x" * 900_000])
+    for node in 2, 3:
+        MODEL.hosts[node].is_off = True
+    until(lambda: "clients reason=no_lease" in cluster.log(1), what="the end of its lease")
+    done, took_s = run("consume", "t", "--format", "%o\n", "--timeout", "300")
+    assert len(done.stdout.split()) == BATCHES and took_s < 2
+    done, took_s = run("consume", "mistyped")
+    assert b"does not exist" in done.stderr and took_s < 1
 
 
 def test_a_broker_that_knows_that_there_is_no_quorum_closes_nothing(cluster):
