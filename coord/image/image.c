@@ -508,6 +508,13 @@ const struct image_partition *image_find_partition(const struct image_topic *top
     return index >= 0 && index < topic->partitions_count ? &topic->partitions[index] : NULL;
 }
 
+int32_t image_leader_of(const struct image *img, struct uuid topic_id, int32_t index)
+{
+    const struct image_topic *topic = image_find_topic_by_id(img, topic_id);
+    const struct image_partition *p = topic != NULL ? image_find_partition(topic, index) : NULL;
+    return p != NULL ? p->leader : -1;
+}
+
 bool image_leader_moves_away(const struct image_partition *p)
 {
     return ids_contain(p->removing, p->removing_count, p->leader);

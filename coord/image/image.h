@@ -139,6 +139,8 @@ const struct image_topic *image_find_topic(const struct image *img, struct slice
 const struct image_topic *image_find_topic_by_id(const struct image *img, struct uuid id);
 /* NULL when out of range. */
 const struct image_partition *image_find_partition(const struct image_topic *topic, int32_t index);
+/* -1 also if there is no such partition. */
+int32_t image_leader_of(const struct image *img, struct uuid topic_id, int32_t index);
 bool image_leader_moves_away(const struct image_partition *p);
 const struct image_broker *image_find_broker(const struct image *img, int32_t node_id);
 /* True for a broker that is registered and not fenced. It may be shutting down. */

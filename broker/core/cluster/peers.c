@@ -188,14 +188,15 @@ struct client *peers_client(struct peers *p, struct net_thread *thread,
     return peer_connect(p, thread, b, peer) ? peer->client : NULL;
 }
 
-void peers_prune(struct peers *p, struct net_thread *thread, const struct image *img)
+void peers_prune(struct peers *p, struct net_thread *thread,
+                 bool (*is_needed)(void *arg, int32_t node_id), void *arg)
 {
     struct peers_thread *t = &p->threads[thread->index];
-    if (img == NULL)
+    if (is_needed == NULL)
         thread_stop(t);
     for (size_t i = t->peers.count; i-- > 0;) {
         struct peer *peer = t->peers.items[i];
-        if (image_broker_here(img, peer->node_id))
+        if (is_needed(arg, peer->node_id))
             continue;
         vec_remove(&t->peers, i);
         client_free(peer->client);

@@ -45,9 +45,10 @@ void peers_look_up(struct peers *p, const struct image *img);
  * for it, or after peers_stop(). */
 struct client *peers_client(struct peers *p, struct net_thread *thread,
                             const struct image_broker *b) ON(NET);
-/* Closes this thread's shared connections to fenced brokers, and so ends their requests. With NULL
- * it does what peers_stop() does, for this thread. */
-void peers_prune(struct peers *p, struct net_thread *thread, const struct image *img) ON(NET);
+/* Closes this thread's shared connections to the brokers that are not needed, and so ends their
+ * requests. With NULL it does what peers_stop() does, for this thread. */
+void peers_prune(struct peers *p, struct net_thread *thread,
+                 bool (*is_needed)(void *arg, int32_t node_id), void *arg) ON(NET);
 /* Points a connection of the caller's own to the broker's current address. *client is NULL at the
  * start. It is replaced if the address has changed, and requests on the old connection end with
  * -ECANCELED. Returns false if `b` is NULL or has no address. *client then stays as it is. */

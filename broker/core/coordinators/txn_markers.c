@@ -28,6 +28,7 @@ enum marker_state { MARKER_DUE, MARKER_OUT, MARKER_WRITTEN };
 struct marker {
     struct txn_partition at;
     enum marker_state state;
+    struct leader *leader; /* while it is MARKER_OUT */
     int64_t retry_ms;
 };
 
@@ -58,6 +59,7 @@ struct leader {
     int32_t node_id;
     struct client *client;
     int calls_out;
+    bool is_needed; /* leave_former_leaders() only */
     VEC(struct marker_ref) queue;
 };
 
@@ -436,7 +438,8 @@ static void marker_pump(struct txn_markers *ms, struct ending *e, size_t i, cons
     struct marker_ref ref = {e, i};
     m->state = MARKER_OUT;
     e->out++;
-    vec_push(&leader_get(ms, p->leader)->queue, ref);
+    m->leader = leader_get(ms, p->leader);
+    vec_push(&m->leader->queue, ref);
 }
 
 /* Queues the markers that are due, and completes the transaction if all are written. */
@@ -501,16 +504,29 @@ void txn_markers_await(struct txn_markers *ms, struct slice id, const struct txn
         waits_over(e);
 }
 
-/* Gives up requests to fenced brokers, whose partitions have other leaders by now. A broker that
- * hangs or is cut off does not answer, and waiting for the timeout would take too long. */
-static void leave_fenced(struct txn_markers *ms)
+static void leaders_mark_needed(struct txn_markers *ms, const struct image *img)
+{
+    FOR_EACH (l, ms->leaders.items, ms->leaders.count)
+        (*l)->is_needed = false;
+    MAP_FOR_EACH (entry, &ms->endings) {
+        const struct ending *e = entry->value;
+        FOR_EACH (m, e->markers.items, e->markers.count)
+            if (m->state == MARKER_OUT &&
+                image_leader_of(img, m->at.topic_id, m->at.partition) == m->leader->node_id)
+                m->leader->is_needed = true;
+    }
+}
+
+/* Gives up the requests to a broker if it leads none of their partitions any more. It may hang or
+ * be out of reach, and waiting for the timeout would take too long. */
+static void leave_former_leaders(struct txn_markers *ms)
 {
     thread_assert(&NET);
     struct image *img = quorum_image(ms->parts.quorum);
+    leaders_mark_needed(ms, img);
     for (size_t i = 0; i < ms->leaders.count; i++) {
         struct leader *l = ms->leaders.items[i];
-        const struct image_broker *b = image_find_broker(img, l->node_id);
-        if ((l->calls_out == 0 && l->queue.count == 0) || (b != NULL && !b->fenced))
+        if ((l->calls_out == 0 && l->queue.count == 0) || l->is_needed)
             continue;
         FOR_EACH (ref, l->queue.items, (ptrdiff_t)l->queue.count)
             marker_answered(*ref, ERR_NOT_LEADER_OR_FOLLOWER, clock_monotonic_ms());
@@ -555,7 +571,7 @@ bool txn_markers_tick(struct txn_markers *ms, int64_t now_ms)
 {
     if (ms->stopped)
         return false;
-    leave_fenced(ms);
+    leave_former_leaders(ms);
     drop_deposed(ms);
     MAP_FOR_EACH (entry, &ms->endings) {
         waits_tick(entry->value, now_ms);

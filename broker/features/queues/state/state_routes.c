@@ -6,6 +6,9 @@
 #define ANSWER_MS 15000
 
 struct sent {
+    struct list link;
+    int32_t node_id;
+    const struct store_shares_request *in;
     state_answered *answered;
     void *arg;
     struct arena arena;
@@ -23,6 +26,7 @@ static void sent_done(void *arg)
 static void remote_answered(void *arg, int err, const void *response)
 {
     struct sent *s = arg;
+    list_remove(&s->link);
     if (err == 0)
         s->out = *(const struct store_shares_response *)response;
     sent_done(s);
@@ -32,28 +36,54 @@ void state_routes_send(struct state_routes *rs, const struct image_broker *leade
                        const struct store_shares_request *in, state_answered *answered, void *arg)
 {
     struct sent *s = mem_alloc(sizeof(*s));
-    *s = (struct sent){.answered = answered, .arg = arg, .out.error_code = ERR_NETWORK_EXCEPTION};
+    *s = (struct sent){.node_id = leader->node_id,
+                       .in = in,
+                       .answered = answered,
+                       .arg = arg,
+                       .out.error_code = ERR_NETWORK_EXCEPTION};
     arena_init(&s->arena, 0);
     if (leader->node_id == rs->parts->self->id) {
         state_host_serve(rs->host, &(struct state_call){in, &s->out, &s->arena, sent_done, s});
         return;
     }
     struct client *client = peers_client(rs->peers, rs->thread, leader);
-    if (client != NULL)
-        client_send(client, API_STORE_SHARES, 0, in, ANSWER_MS, remote_answered, s);
-    else
+    if (client == NULL) {
         net_call(rs->thread, sent_done, s);
+        return;
+    }
+    list_push_back(&rs->sent, &s->link);
+    client_send(client, API_STORE_SHARES, 0, in, ANSWER_MS, remote_answered, s);
+}
+
+struct pruning {
+    struct state_routes *routes;
+    const struct image *img;
+};
+
+static bool is_needed(void *arg, int32_t node_id)
+{
+    const struct pruning *p = arg;
+    bool is_called = false;
+    LIST_FOR_EACH (s, &p->routes->sent, struct sent, link) {
+        if (s->node_id != node_id)
+            continue;
+        if (image_leader_of(p->img, s->in->topic_id, s->in->partition) == node_id)
+            return true;
+        is_called = true;
+    }
+    return !is_called && image_broker_here(p->img, node_id);
 }
 
 void state_routes_prune(struct state_routes *rs, const struct image *img)
 {
-    peers_prune(rs->peers, rs->thread, img);
+    peers_prune(rs->peers, rs->thread, img != NULL ? is_needed : NULL, &(struct pruning){rs, img});
 }
 
 void state_routes_init(struct state_routes *rs, const struct services *parts,
                        struct net_thread *thread, struct state_host *host)
 {
-    *rs = (struct state_routes){parts, thread, host, peers_start_like(parts->peers)};
+    *rs = (struct state_routes){parts, thread, host, peers_start_like(parts->peers), {0}};
+    list_init(&rs->sent);
 }
 
 void state_routes_deinit(struct state_routes *rs)

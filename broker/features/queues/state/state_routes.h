@@ -11,6 +11,7 @@ struct state_routes {
     struct net_thread *thread;
     struct state_host *host;
     struct peers *peers; /* of its own, because answers wait for a disk */
+    struct list sent;    /* the calls to other brokers that have no answer yet */
 };
 
 void state_routes_init(struct state_routes *rs, const struct services *parts,
@@ -28,5 +29,6 @@ void state_routes_send(struct state_routes *rs, const struct image_broker *leade
     ON(NET);
 /* Says what an error of an answer means for the partition, as part of a sentence. */
 const char *state_error_text(enum error_code err);
-/* Gives up the calls to fenced brokers, because others lead now. With NULL, it gives up all. */
+/* Gives up the calls to a broker if it leads none of their partitions any more. It may hang or be
+ * out of reach. With NULL, it gives up all. */
 void state_routes_prune(struct state_routes *rs, const struct image *img) ON(NET);
