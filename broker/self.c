@@ -12,6 +12,7 @@ void self_init(struct self *s, int32_t id)
     s->troubles = troubles_new(id, clock_monotonic_ms);
     atomic_store(&s->broker_epoch, -1);
     atomic_store(&s->fenced, true);
+    atomic_store(&s->common_index, -1);
     mutex_init(&s->clock_lock);
     (void)self_stamp_ms(s); /* the clock detects jumps from now on */
 }

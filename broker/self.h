@@ -35,6 +35,7 @@ struct self {
     _Atomic int64_t lease_end_ms;
     _Atomic int64_t read_lease_end_ms; /* until this time no controller can have fenced it */
     _Atomic int64_t alone_end_ms;      /* until this time it counts as being without a controller */
+    _Atomic int64_t common_index;      /* all unfenced brokers have the roles of this image */
     _Atomic enum cluster_start cluster_start;
     _Atomic int64_t started_ms; /* 0: it has not started yet */
     _Atomic bool handing_over;  /* leaving: batches wait for the next leader */

@@ -37,6 +37,7 @@ struct session {
     uint64_t connection;        /* connection of the last hello, 0: none yet */
     bool lost;                  /* that connection was lost */
     int64_t heard_ms;           /* time of the last hello, or when this controller became active */
+    int64_t applied_index;      /* as that hello told it; -1: not known */
     int64_t fenced_index;       /* index of the first image that had it fenced; -1: not fenced */
     enum command_kind proposed; /* the last command proposed, 0: none is pending */
     int64_t proposed_ms;
@@ -127,6 +128,7 @@ static struct session *session_get(struct controller *c, const struct image *img
     struct session fresh = {.node_id = node_id,
                             .incarnation = b != NULL ? b->incarnation : UUID_ZERO,
                             .heard_ms = now_ms,
+                            .applied_index = -1,
                             .fenced_index = -1,
                             .fence_epoch = -1,
                             .probed_ms = now_ms - PROBE_MS};
@@ -297,6 +299,19 @@ static void hear(struct session *s, const struct controller_hello *hello, int64_
     s->connection = hello->connection;
     s->lost = s->refused = false;
     s->heard_ms = now_ms;
+    s->applied_index = hello->applied_index;
+}
+
+static int64_t common_index(struct controller *c, const struct image *img)
+{
+    int64_t index = img->index;
+    FOR_EACH (b, img->brokers, img->brokers_count) {
+        const struct session *s = session_find(c, (*b)->node_id);
+        bool is_known = s != NULL && uuid_equal(s->incarnation, (*b)->incarnation);
+        if (!(*b)->fenced)
+            index = MIN(index, is_known ? s->applied_index : -1);
+    }
+    return index;
 }
 
 static void hello_of_new(struct controller *c, const struct image *img, struct session *s,
@@ -372,8 +387,8 @@ void controller_hello(struct controller *c, const struct image *img, int64_t now
                       const struct controller_hello *hello, struct controller_answer *answer,
                       struct controller_effects *fx)
 {
-    *answer =
-        (struct controller_answer){.error_code = ERR_NONE, .broker_epoch = -1, .fenced = true};
+    *answer = (struct controller_answer){
+        .error_code = ERR_NONE, .broker_epoch = -1, .fenced = true, .common_index = -1};
     CHECK(hello->connection != 0);
     if (!slice_is_null(hello->cluster_id) && !slice_is_null(img->cluster_id) &&
         !slice_equal(hello->cluster_id, img->cluster_id)) {
@@ -389,6 +404,7 @@ void controller_hello(struct controller *c, const struct image *img, int64_t now
     }
     bool first = !connected(s);
     hello_of_registered(img, b, s, hello, now_ms, answer, fx);
+    answer->common_index = common_index(c, img);
     if (hello->health != NULL)
         answer->advice = demotions_hear(&c->demotions, img, b, hello->health, now_ms);
     if (first) /* fences may have waited for a living broker */

@@ -89,6 +89,7 @@ struct controller_answer {
     int64_t broker_epoch; /* -1: not registered yet; the broker says hello again soon */
     bool fenced;
     bool should_shutdown; /* its leaderships were moved, so it can stop */
+    int64_t common_index; /* all unfenced brokers have the roles of this image; -1: not known */
     struct health_advice advice;
 };
 

@@ -68,3 +68,4 @@ response
   measure          bool   tag=30
   sick_folders     int64  tag=31
   pauses_copying   bool   tag=32
+  common_index     int64  tag=33 default=-1

@@ -205,7 +205,8 @@ static void hear(struct controller_host *h, const struct controller_hello *hello
                  struct controller_answer *answer)
 {
     struct controller_effects fx = {0};
-    *answer = (struct controller_answer){.error_code = ERR_NOT_CONTROLLER, .broker_epoch = -1};
+    *answer = (struct controller_answer){
+        .error_code = ERR_NOT_CONTROLLER, .broker_epoch = -1, .common_index = -1};
     controller_host_status_changed(h);
     struct image *img = quorum_image(h->parts.quorum);
     mutex_lock(&h->lock);
@@ -298,6 +299,7 @@ void controller_host_answer(struct controller_host *h, const struct broker_hello
     out->broker_epoch = answer.broker_epoch;
     out->fenced = answer.fenced;
     out->should_shutdown = answer.should_shutdown;
+    out->common_index = answer.common_index;
     out->measure = answer.advice.measure;
     out->pauses_copying = answer.advice.pauses;
     out->sick_folders = (int64_t)answer.advice.folders;

@@ -161,6 +161,7 @@ static void hello_accepted(struct link *l, const struct broker_hello_response *r
      * earlier. */
     atomic_store(&self->lease_end_ms,
                  MUTANT(MUTANT_LEASE_NEVER_ENDS) ? INT64_MAX : l->hello_sent_ms + r->lease_ms);
+    atomic_store(&self->common_index, r->common_index);
     read_lease_heard(l->reads);
     if (was_fenced != r->fenced)
         LOG_INFO(r->fenced ? "this broker is fenced" : "this broker is unfenced",

@@ -5,7 +5,6 @@
 #include "broker/features/queues/queue_internal.h"
 #include "broker/features/queues/sessions.h"
 
-#define ANSWER_MS    2000
 #define AGAIN_MS     3
 #define AGAIN_MS_MAX 100
 
@@ -28,9 +27,10 @@ static void answered(void *arg, int32_t node_id, int err, const void *response)
 {
     struct round *r = arg;
     const struct list_leaving_shares_response *in = response;
+    int64_t common_index = atomic_load(&r->succession->queues->parts.self->common_index);
     /* A broker that shuts down has drained its queues before it asked to leave. */
     if (err != 0 && !image_find_broker(r->image, node_id)->shutting_down)
-        r->heard = -1;
+        r->heard = MIN(r->heard, common_index);
     if (err != 0)
         return;
     r->heard = MIN(r->heard, in->image_index);
@@ -78,6 +78,7 @@ static void round_done(void *arg)
 static void round_begin(struct succession *su) ON(NET)
 {
     const struct services *parts = &su->queues->parts;
+    int64_t session_ms = config_number(parts->config, CONFIG_SESSION_TIMEOUT_MS);
     struct list_leaving_shares_request in;
     struct round *r = mem_alloc(sizeof(*r));
     *r = (struct round){su, ++su->rounds, .image = quorum_image(parts->quorum)};
@@ -86,7 +87,7 @@ static void round_begin(struct succession *su) ON(NET)
     peers_ask(parts->peers, su->queues->thread, r->image,
               &(struct peers_question){.api_key = API_LIST_LEAVING_SHARES,
                                        .message = &in,
-                                       .timeout_ms = ANSWER_MS,
+                                       .timeout_ms = session_ms,
                                        .except = parts->self->id,
                                        .answered = answered,
                                        .done = round_done,

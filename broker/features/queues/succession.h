@@ -5,7 +5,8 @@
  * does so until it has the image, and would deliver what its successor has seen accepted. It then
  * also lets its members answer for a moment, so that their records do not come again. So the
  * successor asks all live brokers which image they have and what they still hold
- * (ListLeavingShares), until they have let go.
+ * (ListLeavingShares), until they have let go. A broker may be out of reach for this node alone.
+ * Then it is enough that it has told the controller of that image, although its locks may be lost.
  *
  * All of it runs on the thread of the queues' timers.
  */

@@ -137,6 +137,7 @@ class Transactor(Client):
                 self.transaction.outcome = "refused"
             raise
         self.transaction.outcome = "done" if commits else "refused"
+        self.transaction.ended_at = time.monotonic()
         self.count("transactions committed" if commits else "transactions aborted")
 
 

@@ -11,7 +11,7 @@ from .batches import FILLER_BYTES
 from .client import Client, Shared
 from .findings import Finding
 from .groups import HEARTBEAT_MS, SESSION_MS, ClassicMember, ConsumerMember
-from .history import Changes, Group, Partition, Queue, Record, Transaction, Write
+from .history import Changes, Commit, Group, Partition, Queue, Record, Transaction, Verdict, Write
 from .queues import LOCK_MS, Worker
 from .readers import EndWatcher, FinalReader, Tail
 from .topics import Creator, Directory
@@ -168,6 +168,20 @@ class Clients:
             p.ends = [end for end in p.ends if end.offset >= end.known_offset
                       or not may_be_outdated(end.broker, end.asked_at, p.outdated_for_s(end))]
         return _shortened([*self._check(), *shared.findings])
+
+    def steps(self) -> dict[str, list[float]]:
+        """Returns when each copier, and each partition of the groups and the queue, got on."""
+        steps = {copier.name: [t.ended_at for t in self._transactions
+                               if t.name.endswith(f" of {copier.name}")]
+                 for copier in self._copiers}
+        for p in self._shared.topics.get(JOBS, []):
+            ends: dict[str, Sequence[Commit | Verdict]] = {g.name: g.commits for g in self._groups}
+            if self._workers:
+                ends[self._queue.name] = self._queue.verdicts
+            for name, all_ends in ends.items():
+                steps[f"{name} on {p.index}"] = [end.ended_at for end in all_ends if
+                                                 (end.partition, end.outcome) == (p.index, "done")]
+        return steps
 
     def summary(self) -> dict[str, int]:
         return dict(sorted(self._shared.counts.items()))

@@ -3,6 +3,7 @@
 These use the cluster, the harms, the clients and all checks of a seed, with a plan of their own.
 """
 import dataclasses
+import itertools
 import re
 import time
 
@@ -10,9 +11,9 @@ import pytest
 
 from clients import ClientPlan
 from hardware import HARDWARE
-from judge import ONE_HARM_S
+from judge import ONE_HARM_S, RECOVERY_S
 from nodes import Programs
-from plan import EVERYBODY, WHILE_WORK_LASTS, Act, Step, draw_usual
+from plan import EVERYBODY, LINKS, WHILE_WORK_LASTS, Act, Step, draw_usual
 from play import Play
 
 LASTS_S = 12
@@ -25,7 +26,7 @@ PLAN = dataclasses.replace(
 
 
 class OneHarm(Play):
-    kind, is_controller, after_s = "", False, 0
+    kind, is_controller, after_s, lasts_s = "", False, 0, LASTS_S
 
     def _play(self, act):
         time.sleep(self.after_s)
@@ -33,7 +34,7 @@ class OneHarm(Play):
         first, second = (node for node in self.cluster.members if node != controller)
         victim = self.cluster.nodes[controller if self.is_controller else first]
         with self.harms.doing(self.kind, victim, second, SLOWEST):
-            time.sleep(LASTS_S)
+            time.sleep(self.lasts_s)
 
 
 def cost_s(writes, harm):
@@ -62,6 +63,23 @@ def test_harm_costs_at_most_five_seconds(request, kind, victim):
     assert max(costs) <= ONE_HARM_S
     logs = "".join(node.log.read_text() for node in play.cluster.nodes.values())
     assert re.search("(demoting|fencing) a broker", logs), "the harm had no effect"
+
+
+@pytest.mark.parametrize("victim", ["controller", "broker"])
+@pytest.mark.parametrize("kind", LINKS)
+def test_transactions_groups_and_queues_go_on_beside_a_bad_link(request, kind, victim):
+    """The limit is longer, because these clients also pause by themselves, for up to 7 s."""
+    binary = request.config.option.binary
+    play = OneHarm(PLAN, Programs(binary, binary, {}, lambda node, pid: None))
+    play.kind, play.is_controller = kind, victim == "controller"
+    play.after_s, play.lasts_s = 4, RECOVERY_S + 5
+    play.run()
+    assert not play.story.findings
+    harm, = play.story.harms
+    gaps = {name: max(b - a for a, b in itertools.pairwise(sorted(
+        [harm.began_at, harm.ended_at, *(at for at in steps if harm.overlaps(at, at))])))
+        for name, steps in play.clients.steps().items()}
+    assert len(gaps) == 11 and max(gaps.values()) <= RECOVERY_S, gaps
 
 
 @pytest.mark.parametrize("after_s", [0.5, 1.5])

@@ -134,6 +134,30 @@ static void join(struct bench *b, int32_t node_id, int32_t life, uint64_t connec
     assert_false(fenced(b, node_id));
 }
 
+TEST(the_common_index_is_that_of_the_last_unfenced_broker)
+{
+    struct bench b;
+    struct image_endpoint endpoint;
+    struct controller_hello behind = hello_of(2, 1, 12, &endpoint);
+    bench_init(&b);
+    join(&b, 1, 1, 11);
+    join(&b, 2, 1, 12);
+    behind.applied_index = 3;
+    say(&b, &behind);
+    hello(&b, 1, 1, 11);
+    assert_int_equal(b.answer.common_index, 3);
+    controller_activate(b.c, kit_image(&b.k), b.now_ms);
+    hello(&b, 1, 1, 11);
+    assert_int_equal(b.answer.common_index, -1); /* a new controller has not heard broker 2 */
+    tick(&b, TIMEOUT / 2);
+    hello(&b, 1, 1, 11);
+    tick(&b, TIMEOUT / 2);
+    assert_true(fenced(&b, 2));
+    hello(&b, 1, 1, 11);
+    assert_int_equal(b.answer.common_index, kit_image(&b.k)->index);
+    bench_deinit(&b);
+}
+
 TEST(silence_fences_after_the_session_timeout)
 {
     struct bench b;

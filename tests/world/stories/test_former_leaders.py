@@ -1,0 +1,80 @@
+"""A former leader still runs, but some broker cannot reach it. Transactions and queues depend on
+calls between brokers, and must not wait for that one."""
+import contextlib
+import itertools
+import time
+
+import pytest
+
+import txn
+from judge import ONE_HARM_S
+from millrace_cluster import until
+from model import MODEL
+from queue_member import ACCEPT, Queue
+from raw import admin, api
+from raw.records import batch
+from raw.wire import Closed
+
+
+def cut(_cluster, node, other):
+    MODEL.links[node][other].is_cut = MODEL.links[other][node].is_cut = True
+
+
+def unreached(cluster, node, _other):
+    for other in set(cluster.ids()) - {node}:
+        MODEL.links[other][node].closed_port = int(cluster.address(node).split(":")[1])
+
+
+def roles(cluster):
+    """Returns two plain brokers and the controller. The first gives way if their link is cut."""
+    return *sorted(set(cluster.ids()) - {cluster.controller()}, reverse=True), cluster.controller()
+
+
+@pytest.mark.parametrize("harm", [cut, unreached])
+def test_a_transaction_ends_with_the_next_leader(cluster, harm):
+    leader, coordinator, third = roles(cluster)
+    name = next(name for name in map(str, itertools.count())
+                if txn.coordinator(cluster, name) == coordinator)
+    cluster.create_on("t", [leader, third, coordinator], min_insync_replicas="1")
+    with txn.Raw(cluster, name) as producer:
+        assert producer.add("t") == 0 and producer.produce("t", b"a record").error == 0
+        harm(cluster, leader, coordinator)
+        began_at = time.monotonic()
+        assert producer.end(commit=True) in (0, txn.CONCURRENT)
+        cluster.await_leader("t", other_than=leader, node=third)
+        until(lambda: txn.is_settled(cluster, "t"), what="the end of the transaction")
+    assert time.monotonic() - began_at < ONE_HARM_S
+
+
+def finishes_a_job(queue, asked):
+    leader = queue.cluster.partition(queue.topic, node=asked).leader
+    with contextlib.suppress(OSError, Closed), queue.member(leader, timeout_s=0.3) as member:
+        api.produce(member.conn, queue.topic, batch([b"a job"]))
+        held = member.fetch(wait_ms=100).ranges
+        acks = [(first, last, ACCEPT) for first, last, _ in held]
+        return held and member.ack(*acks) == 0
+    return False
+
+
+@pytest.mark.parametrize("harm", [cut, unreached])
+@pytest.mark.parametrize("former", ["of the records", "of the state"])
+def test_a_queue_goes_on(cluster, harm, former):
+    node, other, third = roles(cluster)
+    cluster.create_on("t", [node, other, third], min_insync_replicas="1")
+    queue = Queue(cluster, "workers", topic="t")
+    until(lambda: finishes_a_job(queue, third), what="a first job")  # its state is on `node` now
+    if former == "of the state":
+        with cluster.connect(third) as conn:
+            admin.reassign(conn, "t", {0: [other, node, third]})
+            admin.elect_preferred(conn, "t", [0])
+        assert cluster.await_leader("t", other_than=node) == other
+        until(lambda: finishes_a_job(queue, third), what="a job with the next leader")
+    queue.produce(1)
+    with queue.member() as member:
+        offset = member.take().offsets[0]
+        harm(cluster, node, other)
+        began_at = time.monotonic()
+        member.send("ShareAcknowledge", [(offset, offset, ACCEPT)])  # it waits for the state
+        until(lambda: "demoting a broker" in cluster.log(third), what="the demotion")
+        until(lambda: finishes_a_job(queue, third), what="a job")
+    assert time.monotonic() - began_at < ONE_HARM_S
