@@ -59,7 +59,7 @@ struct leader {
     int32_t node_id;
     struct client *client;
     int calls_out;
-    bool is_needed; /* leave_former_leaders() only */
+    bool is_former; /* of a partition whose marker is out */
     VEC(struct marker_ref) queue;
 };
 
@@ -504,30 +504,29 @@ void txn_markers_await(struct txn_markers *ms, struct slice id, const struct txn
         waits_over(e);
 }
 
-static void leaders_mark_needed(struct txn_markers *ms, const struct image *img)
+static void former_leaders_mark(struct txn_markers *ms, const struct image *img)
 {
-    FOR_EACH (l, ms->leaders.items, ms->leaders.count)
-        (*l)->is_needed = false;
     MAP_FOR_EACH (entry, &ms->endings) {
         const struct ending *e = entry->value;
         FOR_EACH (m, e->markers.items, e->markers.count)
             if (m->state == MARKER_OUT &&
-                image_leader_of(img, m->at.topic_id, m->at.partition) == m->leader->node_id)
-                m->leader->is_needed = true;
+                image_leader_of(img, m->at.topic_id, m->at.partition) != m->leader->node_id)
+                m->leader->is_former = true;
     }
 }
 
-/* Gives up the requests to a broker if it leads none of their partitions any more. It may hang or
+/* Gives up the requests to a broker if it no longer leads one of their partitions. It may hang or
  * be out of reach, and waiting for the timeout would take too long. */
 static void leave_former_leaders(struct txn_markers *ms)
 {
     thread_assert(&NET);
     struct image *img = quorum_image(ms->parts.quorum);
-    leaders_mark_needed(ms, img);
+    former_leaders_mark(ms, img);
     for (size_t i = 0; i < ms->leaders.count; i++) {
         struct leader *l = ms->leaders.items[i];
-        if ((l->calls_out == 0 && l->queue.count == 0) || l->is_needed)
+        if (!l->is_former)
             continue;
+        l->is_former = false;
         FOR_EACH (ref, l->queue.items, (ptrdiff_t)l->queue.count)
             marker_answered(*ref, ERR_NOT_LEADER_OR_FOLLOWER, clock_monotonic_ms());
         vec_clear(&l->queue);

@@ -5,6 +5,7 @@
 #include "broker/features/queues/queue_internal.h"
 #include "broker/features/queues/sessions.h"
 
+#define ANSWER_MS    1500
 #define AGAIN_MS     3
 #define AGAIN_MS_MAX 100
 
@@ -78,7 +79,6 @@ static void round_done(void *arg)
 static void round_begin(struct succession *su) ON(NET)
 {
     const struct services *parts = &su->queues->parts;
-    int64_t session_ms = config_number(parts->config, CONFIG_SESSION_TIMEOUT_MS);
     struct list_leaving_shares_request in;
     struct round *r = mem_alloc(sizeof(*r));
     *r = (struct round){su, ++su->rounds, .image = quorum_image(parts->quorum)};
@@ -87,7 +87,7 @@ static void round_begin(struct succession *su) ON(NET)
     peers_ask(parts->peers, su->queues->thread, r->image,
               &(struct peers_question){.api_key = API_LIST_LEAVING_SHARES,
                                        .message = &in,
-                                       .timeout_ms = session_ms,
+                                       .timeout_ms = ANSWER_MS,
                                        .except = parts->self->id,
                                        .answered = answered,
                                        .done = round_done,

@@ -33,14 +33,17 @@ def roles(cluster):
 @pytest.mark.parametrize("harm", [cut, unreached])
 def test_a_transaction_ends_with_the_next_leader(cluster, harm):
     leader, coordinator, third = roles(cluster)
-    name = next(name for name in map(str, itertools.count())
-                if txn.coordinator(cluster, name) == coordinator)
+    names = (name for name in map(str, itertools.count())
+             if txn.coordinator(cluster, name) == coordinator)
+    cluster.create_on("alone", [leader])  # its marker has to wait
     cluster.create_on("t", [leader, third, coordinator], min_insync_replicas="1")
-    with txn.Raw(cluster, name) as producer:
-        assert producer.add("t") == 0 and producer.produce("t", b"a record").error == 0
+    with txn.Raw(cluster, next(names)) as producer, txn.Raw(cluster, next(names)) as other:
+        for each, topic in (producer, "t"), (other, "alone"):
+            assert each.add(topic) == 0 and each.produce(topic, b"a record").error == 0
         harm(cluster, leader, coordinator)
         began_at = time.monotonic()
-        assert producer.end(commit=True) in (0, txn.CONCURRENT)
+        for each in other, producer:
+            assert each.end(commit=True) in (0, txn.CONCURRENT)
         cluster.await_leader("t", other_than=leader, node=third)
         until(lambda: txn.is_settled(cluster, "t"), what="the end of the transaction")
     assert time.monotonic() - began_at < ONE_HARM_S

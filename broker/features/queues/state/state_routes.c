@@ -63,15 +63,11 @@ struct pruning {
 static bool is_needed(void *arg, int32_t node_id)
 {
     const struct pruning *p = arg;
-    bool is_called = false;
-    LIST_FOR_EACH (s, &p->routes->sent, struct sent, link) {
-        if (s->node_id != node_id)
-            continue;
-        if (image_leader_of(p->img, s->in->topic_id, s->in->partition) == node_id)
-            return true;
-        is_called = true;
-    }
-    return !is_called && image_broker_here(p->img, node_id);
+    LIST_FOR_EACH (s, &p->routes->sent, struct sent, link)
+        if (s->node_id == node_id &&
+            image_leader_of(p->img, s->in->topic_id, s->in->partition) != node_id)
+            return false;
+    return image_broker_here(p->img, node_id);
 }
 
 void state_routes_prune(struct state_routes *rs, const struct image *img)

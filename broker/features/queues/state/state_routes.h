@@ -29,6 +29,6 @@ void state_routes_send(struct state_routes *rs, const struct image_broker *leade
     ON(NET);
 /* Says what an error of an answer means for the partition, as part of a sentence. */
 const char *state_error_text(enum error_code err);
-/* Gives up the calls to a broker if it leads none of their partitions any more. It may hang or be
+/* Gives up the calls to a broker if it no longer leads one of their partitions. It may hang or be
  * out of reach. With NULL, it gives up all. */
 void state_routes_prune(struct state_routes *rs, const struct image *img) ON(NET);
