@@ -329,6 +329,13 @@ static int16_t error_of_coming(const struct metadata_response *m)
     return ERR_NONE;
 }
 
+static struct slice doubt_of(const struct metadata_response *m)
+{
+    return m->left_behind < 0 ? SLICE_NULL
+                              : SLICE("this broker has lost the other nodes, so its metadata may "
+                                      "be old. Try another address");
+}
+
 int cluster_topics(struct cluster *c, const struct slice *names, int32_t count,
                    struct metadata_response *out)
 {
@@ -340,7 +347,7 @@ int cluster_topics(struct cluster *c, const struct slice *names, int32_t count,
     while (status == STATUS_DONE && cluster_again(error_of_coming(out), deadline_ms));
     for (int32_t i = 0; status == STATUS_DONE && i < out->topics_count; i++)
         if (out->topics[i].error_code != ERR_NONE)
-            status = say_refused(out->topics[i].error_code, SLICE_NULL, "topic " SLICE_FMT,
+            status = say_refused(out->topics[i].error_code, doubt_of(out), "topic " SLICE_FMT,
                                  SLICE_ARG(out->topics[i].name));
     return status;
 }

@@ -123,7 +123,7 @@ def test_commands_read_from_the_last_machine_without_waiting_for_the_others(clus
     done, took_s = run("consume", "t", "--format", "%o\n", "--timeout", "300")
     assert len(done.stdout.split()) == BATCHES and took_s < 2
     done, took_s = run("consume", "mistyped")
-    assert b"does not exist" in done.stderr and took_s < 1
+    assert b"its metadata may be old" in done.stderr and took_s < 1
 
 
 def test_a_broker_that_knows_that_there_is_no_quorum_closes_nothing(cluster):
