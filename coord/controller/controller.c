@@ -86,6 +86,8 @@ struct controller *controller_new(const struct controller_options *options)
     c->options = *options;
     c->marked_index = -1;
     c->demotions.session_timeout_ms = options->session_timeout_ms;
+    c->demotions.lease_ms =
+        controller_lease_ms(options->session_timeout_ms, options->election_timeout_ms);
     c->demotions.judges_slowness = options->judges_slowness;
     return c;
 }
@@ -407,6 +409,7 @@ void controller_hello(struct controller *c, const struct image *img, int64_t now
     answer->common_index = common_index(c, img);
     if (hello->health != NULL)
         answer->advice = demotions_hear(&c->demotions, img, b, hello->health, now_ms);
+    answer->fenced |= answer->advice.stale;
     if (first) /* fences may have waited for a living broker */
         (void)fence_dead(c, img, now_ms, fx);
 }

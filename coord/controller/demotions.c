@@ -33,6 +33,7 @@ struct watched {
     struct progress log, roles;
     int64_t relieved_index; /* the first image in which it was seen so */
     int64_t leased_ms;      /* when it last got a whole lease */
+    bool stale;             /* as its last verdict says */
     int64_t heard_ms;
     int64_t inactive_ms; /* the last time at which it was fenced or silent */
     int64_t judged_ms;
@@ -159,21 +160,20 @@ static void report_keep(struct watched *w, const struct health_report *r)
     w->partitions = arena_copy(&w->arena, r->partitions);
 }
 
-/* A relieved broker gets no new lease until it knows that. It keeps the rest of the old one if it
- * hands over, since it is still the leader. */
-static void lease_renew(struct watched *w, const struct image *img, const struct image_broker *b,
-                        int64_t now_ms)
+/* Returns the age of the lease that it gets. A stale broker gets none. A relieved one gets no new
+ * one until it knows that, but keeps the rest of the old one if it hands over. */
+static int64_t lease_renew(struct watched *w, const struct image *img, const struct image_broker *b,
+                           int64_t now_ms)
 {
-    if (!broker_is_relieved(img, b->node_id)) {
-        w->relieved_index = NOT_RELIEVED;
-        w->leased_ms = now_ms;
-        return;
-    }
-    w->relieved_index = MIN(w->relieved_index, img->index);
-    if (w->roles.index >= w->relieved_index)
+    bool relieved = broker_is_relieved(img, b->node_id);
+    w->relieved_index = relieved ? MIN(w->relieved_index, img->index) : NOT_RELIEVED;
+    if (w->stale)
+        return MEASURED_MAX;
+    if (!relieved || w->roles.index >= w->relieved_index)
         w->leased_ms = now_ms;
     else if (demotion_is_abrupt(img, &b->demotion))
-        w->leased_ms = LONG_AGO_MS;
+        return MEASURED_MAX;
+    return now_ms - w->leased_ms;
 }
 
 struct health_advice demotions_hear(struct demotions *d, const struct image *img,
@@ -197,11 +197,11 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
     w->seen.log_behind_ms =
         progress_note(&w->log, report->log_index, report->committed_index, now_ms);
     w->seen.roles_behind_ms = progress_note(&w->roles, report->roles_index, img->index, now_ms);
-    lease_renew(w, img, b, now_ms);
     return (struct health_advice){.measure = d->suspect,
                                   .folders = w->folders,
                                   .pauses = w->pauses,
-                                  .lease_age_ms = now_ms - w->leased_ms};
+                                  .stale = w->stale,
+                                  .lease_age_ms = lease_renew(w, img, b, now_ms)};
 }
 
 int64_t demotions_silent_ms(const struct demotions *d, int32_t node_id, int64_t now_ms)
@@ -298,11 +298,15 @@ static bool verdict_follow(const struct demotions *d, struct watched *w,
     return false;
 }
 
-static void stale_fence(struct watched *w, const struct image_broker *b,
+/* All rely on it that a fenced broker has no lease. The answer that ends the lease may get lost, so
+ * the fence waits until the last one has run out. That may be one of the former controller. */
+static void stale_fence(const struct demotions *d, struct watched *w, const struct image_broker *b,
                         const struct health_verdict *v, int64_t now_ms,
                         struct controller_effects *fx)
 {
-    if (!v->stale || b->fenced || now_ms < w->fence_ms)
+    int64_t lease_end_ms = MAX(w->leased_ms, d->began_ms) + d->lease_ms;
+    w->stale = v->stale;
+    if (!v->stale || b->fenced || now_ms < MAX(w->fence_ms, lease_end_ms))
         return;
     w->fence_ms = now_ms + REPEAT_MS;
     LOG_WARN("fencing a broker", "node_id=%d reason=stale_metadata cause=\"%s\"", b->node_id,
@@ -345,7 +349,7 @@ bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms
         verdict.fails_over &= level_of(img) >= LEVEL_MILD_DEMOTIONS;
         d->suspect |= verdict.suspect;
         ends |= verdict_follow(d, w, b, &verdict, now_ms, fx);
-        stale_fence(w, b, &verdict, now_ms, fx);
+        stale_fence(d, w, b, &verdict, now_ms, fx);
     }
     vec_deinit(&heard);
     return ends;

@@ -38,14 +38,15 @@ struct health_advice {
     bool measure;         /* probe the folders, and ping often */
     uint64_t folders;     /* list their partitions, and put no new replicas there */
     bool pauses;          /* the copying of replicas that no write waits for */
+    bool stale;           /* it is about to be fenced, and shall act as if it were */
     int64_t lease_age_ms; /* so much of its lease has passed; see broker_is_relieved() */
 };
 
 struct controller_effects;
 
-/* The owner zeroes it, and sets the first two fields. */
+/* The owner zeroes it, and sets the first three fields. */
 struct demotions {
-    int64_t session_timeout_ms;
+    int64_t session_timeout_ms, lease_ms;
     bool judges_slowness;
     bool suspect;
     int64_t began_ms;

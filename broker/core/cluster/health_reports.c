@@ -22,7 +22,7 @@ struct health_reports {
     struct health_standstill stood;
     int64_t probed_ms, turned_ms;
     int64_t needed_ms;        /* the last time at which clients had no better broker to go to */
-    bool stale;               /* the controller has fenced it, because its metadata is old */
+    bool stale;               /* the controller fences it, because its metadata is old */
     bool held_up;             /* a folder that hangs holds up a network thread */
     enum demotion_kind worst; /* its state since it last had a lease, or REPLACED */
 };

@@ -81,3 +81,26 @@ def test_a_queue_goes_on(cluster, harm, former):
         until(lambda: "demoting a broker" in cluster.log(third), what="the demotion")
         until(lambda: finishes_a_job(queue, third), what="a job")
     assert time.monotonic() - began_at < ONE_HARM_S
+
+
+def jobs_from(queue, node):
+    """Takes a job and accepts it. Returns what it got, and whether that was stored."""
+    got = []
+    with contextlib.suppress(OSError, Closed), queue.member(node, timeout_s=0.1) as member:
+        got = member.fetch(1, exact=True).offsets
+        return got, bool(got) and member.ack((got[0], got[0], ACCEPT)) == 0
+    return got, False
+
+
+def test_a_leader_that_gets_no_metadata_hands_out_nothing_once_its_successor_does(cluster):
+    """Its heartbeats arrive, so it has a lease until the controller finds it stale."""
+    node, other, controller = roles(cluster)
+    cluster.create_on("t", [node, other, controller], min_insync_replicas="1")
+    queue = Queue(cluster, "workers", topic="t")
+    until(lambda: finishes_a_job(queue, controller), what="a first job")
+    queue.produce(100)
+    MODEL.links[controller][node].closed_port = int(cluster.quorum_address(node).split(":")[1])
+    with cluster.connect(controller) as conn:
+        api.create_topics(conn, [api.topic_spec("missed")], timeout_ms=0)
+    until(lambda: jobs_from(queue, other)[1], pause_s=0.005, what="a job at the successor")
+    assert jobs_from(queue, node) == ([], False)

@@ -81,7 +81,7 @@ static inline void pass(struct world *w, int64_t ms)
 static inline int begin_at(void **state, int level)
 {
     struct world *w = *state = calloc(1, sizeof(*w));
-    w->d = (struct demotions){.session_timeout_ms = 1500, .judges_slowness = true};
+    w->d = (struct demotions){.session_timeout_ms = 1500, .lease_ms = 750, .judges_slowness = true};
     kit_init(&w->k);
     kit_level(&w->k, level);
     kit_brokers(&w->k, BROKERS);

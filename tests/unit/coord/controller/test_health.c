@@ -210,7 +210,7 @@ KIT_TEST(a_full_broker_that_applies_no_metadata_is_fenced_whatever_its_peers_do)
     w->of[1].full = w->of[2].full = w->of[3].full = true;
     pass(w, 1000);
     w->of[1].stale = true;
-    pass(w, 2500);
+    pass(w, 2500 + w->d.lease_ms);
     assert_true(broker(w, 1)->fenced);
 }
 
@@ -551,11 +551,16 @@ KIT_TEST(a_full_folder_hides_no_hang_that_the_others_only_follow)
     assert_int_equal(of_other_folder(w), DEMOTION_STUCK);
 }
 
-KIT_TEST(a_broker_that_applies_no_metadata_is_fenced)
+KIT_TEST(a_broker_that_applies_no_metadata_is_fenced_when_its_last_lease_has_ended)
 {
     struct world *w = *state;
     w->of[3].stale = true;
     assert_string_equal(after(w, 2250), ",,stuck");
+    for (int64_t ms = 0; ms < w->d.lease_ms; ms += STEP_MS) {
+        assert_false(broker(w, 3)->fenced);
+        pass(w, STEP_MS);
+        assert_true(w->of[3].advice.stale && w->of[3].advice.lease_age_ms >= w->d.lease_ms);
+    }
     assert_true(broker(w, 3)->fenced);
 }
 
