@@ -110,9 +110,12 @@ def _is_excused(story: Story, write: Write) -> bool:
                       default=math.inf)
     replicas = _replica_sets(story, (write.topic, write.partition), write.sent_at, whole_again)
     followers = set().union(*replicas) - {write.broker}
-    return any(followers.intersection(harm.nodes()) for harm in harms) and any(
+    # An ISR that needs a follower keeps it, so the cluster can look whole while that is behind.
+    caught_up_at = [max(whole_again, harm.ended_at + NOTICED_S) for harm in harms
+                    if followers.intersection(harm.nodes())]
+    return bool(caught_up_at) and any(
         write.broker in harm.nodes() and harm.kind not in MILD
-        and harm.overlaps(write.sent_at, whole_again) for harm in story.harms)
+        and harm.overlaps(write.sent_at, max(caught_up_at)) for harm in story.harms)
 
 
 def needless_losses(story: Story, lost: list[Write]) -> Iterator[Finding]:

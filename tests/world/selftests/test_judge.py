@@ -78,6 +78,13 @@ def test_a_record_with_acks_1_is_lost_only_with_its_leader(harms, is_finding):
     assert any(judge.needless_losses(story_of(harms), lost)) == is_finding
 
 
+@pytest.mark.parametrize("killed_at, is_finding", [(30.3, False), (32.1, True)])
+def test_a_follower_that_stayed_in_the_isr_still_has_to_catch_up(killed_at, is_finding):
+    story = story_of([("full", 2, 19, 30), ("kill", 1, killed_at, 40)])
+    story.whole_at.append(30.2)
+    assert any(judge.needless_losses(story, [Write("t", 0, 1, 1, 20, 20, 0)])) == is_finding
+
+
 @pytest.mark.parametrize("harm, outdated_for_s, is_finding", [
     (("closed", 1, 17, 30), 0.7, False),
     (("closed", 1, 17, 30), 0.8, True),
