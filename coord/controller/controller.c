@@ -194,8 +194,8 @@ static bool propose(struct session *s, enum command_kind kind, int64_t now_ms)
     return true;
 }
 
-/* Whether the registered process of this broker has ended, or is cut off. A fence that is proposed
- * cannot be taken back, so a later hello changes nothing. */
+/* Whether the registered process of this broker has ended, is cut off, or is stale. A fence that is
+ * proposed cannot be taken back, so a later hello changes nothing. */
 static bool is_dead(const struct controller *c, const struct session *s,
                     const struct image_broker *b, int64_t now_ms)
 {
@@ -769,11 +769,13 @@ void controller_tick(struct controller *c, const struct image *img, int64_t now_
         if (!(*b)->fenced || (*b)->starting)
             probe(s, now_ms, fx);
     }
+    if (demotions_tick(&c->demotions, img, now_ms, fx))
+        c->rebalance_ms = MIN(c->rebalance_ms, now_ms + REJOIN_MS);
+    FOR_EACH (stale, c->demotions.to_fence.items, c->demotions.to_fence.count)
+        session_get(c, img, stale->node_id, now_ms)->fence_epoch = stale->broker_epoch;
     (void)fence_dead(c, img, now_ms, fx);
     drop_forgotten(c, img, now_ms);
     overdue_tick(&c->overdue, img, &c->demotions, now_ms, fx);
-    if (demotions_tick(&c->demotions, img, now_ms, fx))
-        c->rebalance_ms = MIN(c->rebalance_ms, now_ms + REJOIN_MS);
     if (now_ms >= c->balance_ms) {
         c->balance_ms = now_ms + c->options.balance_interval_ms;
         offline_tell(c, img);

@@ -12,6 +12,7 @@
  *   no connection, or it was lost   -> effects.probes: try to connect;
  *                                      controller_connect_refused() -> FENCE_BROKER
  *   no hello for a session timeout  -> FENCE_BROKER
+ *   it applies no metadata          -> FENCE_BROKER, when its lease has ended (demotions.h)
  *   several brokers are dead        -> FENCE_BROKERS; not before one is known to live, or none does
  *   a broker cannot commit          -> DEMOTE_BROKER (demotions.h)
  *   a new broker with few replicas  -> ALTER_REASSIGNMENT, a few at a time, until the load is even

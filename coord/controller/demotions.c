@@ -58,6 +58,7 @@ void demotions_deinit(struct demotions *d)
     FOR_EACH (w, d->brokers.items, d->brokers.count)
         watched_free(*w);
     vec_deinit(&d->brokers);
+    vec_deinit(&d->to_fence);
 }
 
 void demotions_begin(struct demotions *d, int64_t now_ms)
@@ -300,9 +301,8 @@ static bool verdict_follow(const struct demotions *d, struct watched *w,
 
 /* All rely on it that a fenced broker has no lease. The answer that ends the lease may get lost, so
  * the fence waits until the last one has run out. That may be one of the former controller. */
-static void stale_fence(const struct demotions *d, struct watched *w, const struct image_broker *b,
-                        const struct health_verdict *v, int64_t now_ms,
-                        struct controller_effects *fx)
+static void stale_fence(struct demotions *d, struct watched *w, const struct image_broker *b,
+                        const struct health_verdict *v, int64_t now_ms)
 {
     int64_t lease_end_ms = MAX(w->leased_ms, d->began_ms) + d->lease_ms;
     w->stale = v->stale;
@@ -311,8 +311,7 @@ static void stale_fence(const struct demotions *d, struct watched *w, const stru
     w->fence_ms = now_ms + REPEAT_MS;
     LOG_WARN("fencing a broker", "node_id=%d reason=stale_metadata cause=\"%s\"", b->node_id,
              v->cause);
-    command_encode_fence_broker(controller_effects_add(fx),
-                                &(struct broker_change){b->node_id, b->epoch});
+    vec_push(&d->to_fence, ((struct broker_change){b->node_id, b->epoch}));
 }
 
 static void replaced_drop(struct demotions *d, const struct image *img)
@@ -342,6 +341,7 @@ bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms
                                health_stall_ms(d->session_timeout_ms), d->judges_slowness};
     bool ends = false;
     d->suspect = false;
+    vec_clear(&d->to_fence);
     FOR_EACH (seen, heard.items, heard.count) {
         const struct image_broker *b = image_find_broker(img, seen->node_id);
         struct watched *w = watched_get(d, img, b, now_ms);
@@ -349,7 +349,7 @@ bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms
         verdict.fails_over &= level_of(img) >= LEVEL_MILD_DEMOTIONS;
         d->suspect |= verdict.suspect;
         ends |= verdict_follow(d, w, b, &verdict, now_ms, fx);
-        stale_fence(d, w, b, &verdict, now_ms, fx);
+        stale_fence(d, w, b, &verdict, now_ms);
     }
     vec_deinit(&heard);
     return ends;

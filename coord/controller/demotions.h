@@ -13,6 +13,7 @@
 #pragma once
 
 #include "coord/controller/health.h"
+#include "coord/metadata/command.h"
 #include "proto/base/vec.h"
 
 #define DEMOTION_WAIT_MS     5000
@@ -51,6 +52,7 @@ struct demotions {
     bool suspect;
     int64_t began_ms;
     VEC(struct watched *) brokers;
+    VEC(struct broker_change) to_fence; /* stale brokers whose last lease has ended */
 };
 
 /* For a new controller. It forgets all brokers, and has heard them now, as their sessions have. So
@@ -63,6 +65,6 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
 /* For how long a broker has not been heard, or one of its folders has stood still. A folder that is
  * demoted alone does not count. */
 int64_t demotions_silent_ms(const struct demotions *d, int32_t node_id, int64_t now_ms);
-/* Proposes DEMOTE_BROKER, and FENCE_BROKER for stale brokers. Returns whether a demotion ends. */
+/* Proposes DEMOTE_BROKER, and fills `to_fence` anew. Returns whether a demotion ends. */
 bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms,
                     struct controller_effects *fx);

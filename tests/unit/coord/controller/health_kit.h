@@ -71,6 +71,8 @@ static inline void pass(struct world *w, int64_t ms)
             if (!w->of[id].silent)
                 report(w, id);
         w->ends += demotions_tick(&w->d, kit_image(&w->k), w->now_ms, &fx);
+        FOR_EACH (stale, w->d.to_fence.items, w->d.to_fence.count)
+            command_encode_fence_broker(controller_effects_add(&fx), stale);
         w->commands += fx.commands.count;
         FOR_EACH (command, fx.commands.items, w->loses_commands ? 0 : fx.commands.count)
             assert_int_equal(kit_run(&w->k, command), ERR_NONE);
