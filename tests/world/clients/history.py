@@ -84,9 +84,9 @@ class Transaction:
     """Its name is the value of all its records. It is refused until its commit is sent."""
     name: str
     outcome: Outcome = "refused"
-    ended_at: float = 0  # when its commit or abort was confirmed
     was_replaced: bool = False  # another producer had its id before it sent the commit
     acknowledged: list[tuple[Partition, Record]] = field(default_factory=list)
+    ended_at: float = 0  # when its commit or abort was confirmed
 
 
 class Grant(NamedTuple):
