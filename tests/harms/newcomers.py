@@ -14,6 +14,7 @@ from raw import api
 from raw.records import batch
 
 TOPIC, NEWS = "t", b"written after the cut"
+OLD_END = 1  # where the old leader's log ends
 PATIENCE_S = 60 * SLOWER  # without help they stay until their metadata is five minutes old
 
 
@@ -28,6 +29,14 @@ def java_writes(address, idempotent):
     return done.stdout.startswith("1 0 ")
 
 
+def java_reads(address):
+    command = jvm.command("java", "millrace.clients.Reader", TOPIC, address, str(OLD_END), NEWS)
+    try:
+        return subprocess.run(command, timeout=PATIENCE_S, check=False).returncode == 0
+    except subprocess.TimeoutExpired:
+        return False
+
+
 def librdkafka_writes(address, idempotent):
     errors = []
     producer = Producer({"bootstrap.servers": address, "enable.idempotence": idempotent,
@@ -40,7 +49,7 @@ def librdkafka_writes(address, idempotent):
 def librdkafka_reads(address):
     consumer = Consumer({"bootstrap.servers": address, "group.id": "unused", "log_level": 0,
                          "enable.auto.commit": False})
-    consumer.assign([TopicPartition(TOPIC, 0, 1)])  # where the old leader's log ends
+    consumer.assign([TopicPartition(TOPIC, 0, OLD_END)])
     end_s = time.monotonic() + PATIENCE_S
     while time.monotonic() < end_s:
         if any(message.value() == NEWS for message in consumer.consume(10, 0.1)):
@@ -67,7 +76,8 @@ def stuck(new_rig):
         done = {f"{writes.__name__}, idempotent: {idempotent}":
                 pool.submit(writes, address, idempotent)
                 for writes in (java_writes, librdkafka_writes) for idempotent in ("true", "false")}
-        done["librdkafka_reads"] = pool.submit(librdkafka_reads, address)
+        done |= {reads.__name__: pool.submit(reads, address)
+                 for reads in (java_reads, librdkafka_reads)}
         found = [name for name, future in done.items() if not future.result()]
     for name in found:
         print(f"  NOT TRUE: {name}", flush=True)
