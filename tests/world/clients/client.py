@@ -152,6 +152,8 @@ class Client:
         try:
             if broker not in self.shared.brokers:
                 raise Lost()
+            if broker in self.connections and self.connections[broker].has_ended():
+                self.connections.pop(broker).close()  # real clients notice that while idle
             if broker not in self.connections:
                 self.connections[broker] = Connection(self.shared.brokers[broker], self.name)
             connection = self.connections[broker]

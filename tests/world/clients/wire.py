@@ -1,4 +1,5 @@
 """Kafka's encodings, and a connection. Names with `compact` are for flexible versions."""
+import select
 import socket
 import struct
 from collections.abc import Callable, Iterable, Iterator
@@ -139,6 +140,12 @@ class Connection:
 
     def close(self) -> None:
         self.socket.close()
+
+    def has_ended(self) -> bool:
+        """Whether the broker has closed it. No answer may be outstanding."""
+        watch = select.poll()
+        watch.register(self.socket, select.POLLIN)
+        return bool(watch.poll(0))
 
     def send(self, api: Api, body: bytes, on_silence: Callable[[], None]) -> None:
         self.sent += 1
