@@ -136,6 +136,17 @@ def may_be_outdated(plan: Plan, story: Story, broker: int, at: float,
         for harm in story.harms)
 
 
+def may_give_up(plan: Plan, story: Story, node: int, since: float, at: float,
+                is_starting: bool) -> bool:
+    """A node needs the disk with its metadata. To start, it also needs some free space and one log
+    directory that works. guarantees.md names all three."""
+    harms = [harm for harm in story.harms if harm.node == node and harm.overlaps(since, at)]
+    failing = {harm.other for harm in harms if harm.kind == "eio"}
+    return 0 in failing or is_starting and (
+        failing.issuperset(range(plan.has_metadata_disk, plan.disks))
+        or any(harm.kind == "full" and harm.began_at >= since for harm in harms))
+
+
 def is_crash(status: int | None, last_words: str) -> bool:
     """A node that gives up may abort, but it logs why. A library that aborts does not."""
     if status == -signal.SIGABRT:

@@ -150,13 +150,9 @@ class Node:
                    for line in self.log_since_start().splitlines())
 
     def _has_given_up(self, status: int | None) -> bool:
-        """A node may give up, but not crash, if the disk with its metadata fails a sync. With a
-        full disk it goes on, unless that fills while it starts."""
-        since, since_start = self.started_at, self.log_since_start()
-        return not judge.is_crash(status, self.last_words()) and any(
-            harm.kind == "eio" and harm.other == 0 and harm.overlaps(since, time.monotonic())
-            or harm.kind == "full" and harm.began_at >= since and "node: started" not in since_start
-            for harm in self.story.harms if harm.node == self.id)
+        return not judge.is_crash(status, self.last_words()) and judge.may_give_up(
+            self.plan, self.story, self.id, self.started_at, time.monotonic(),
+            is_starting="node: started" not in self.log_since_start())
 
     def _watch(self, process: Process) -> None:
         status = process.wait()

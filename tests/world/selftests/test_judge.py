@@ -111,3 +111,21 @@ CHECK_FAILED = re.search(r'LOG_ERROR\("(.*?)"', (
 ])
 def test_a_disk_that_refuses_excuses_no_crash(status, last_words, is_crash):
     assert judge.is_crash(status, last_words) == is_crash
+
+
+@pytest.mark.parametrize("kind, disk, disks, began_at, is_starting, may", [
+    ("eio", 0, 3, 5, False, True),
+    ("eio", 1, 2, 5, True, True),
+    ("eio", 1, 2, 5, False, False),  # it goes on as a voter
+    ("eio", 1, 3, 5, True, False),  # it has another log directory
+    ("full", 1, 3, 11, True, True),
+    ("full", 1, 3, 5, True, False),  # its reserve is for that
+    ("full", 0, 3, 11, False, False),
+    ("hang", 0, 2, 5, True, False),
+])
+def test_a_node_gives_up_only_without_a_disk_that_it_needs(kind, disk, disks, began_at,
+                                                           is_starting, may):
+    plan = replace(draw_usual(1), disks=disks, has_metadata_disk=True)
+    story = Story(harms=[Harm(kind, 1, disk, 0, began_at)])
+    assert judge.may_give_up(plan, story, 1, 10, 12, is_starting) == may
+    assert not judge.may_give_up(plan, story, 2, 10, 12, is_starting)
