@@ -17,6 +17,7 @@ static int sessions_for(const struct request *req)
     case API_FIND_COORDINATOR:
         return 1;
     case API_METADATA:
+    case API_DESCRIBE_TOPIC_PARTITIONS:
         return 2;
     default:
         return handler_administers(req->handler) ? 1 : 0;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "broker/core/requests/access.h"
+#include "broker/core/requests/dead_end.h"
 #include "broker/core/requests/request.h"
 #include "coord/image/topic_name.h"
 #include "proto/base/order.h"
@@ -110,8 +111,11 @@ static void one_fill(struct walk *w, struct slice name)
     }
     struct describe_topic_partitions_topic_result *o = &w->out->topics[w->out->topics_count++];
     o->name = name;
+    if (err == ERR_NONE && !topic_name_valid(name))
+        err = ERR_INVALID_TOPIC_EXCEPTION;
     if (err == ERR_NONE)
-        err = topic_name_valid(name) ? ERR_UNKNOWN_TOPIC_OR_PARTITION : ERR_INVALID_TOPIC_EXCEPTION;
+        err =
+            dead_end_sends_away(w->req) ? ERR_LEADER_NOT_AVAILABLE : ERR_UNKNOWN_TOPIC_OR_PARTITION;
     o->error_code = (int16_t)err;
 }
 

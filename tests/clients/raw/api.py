@@ -373,8 +373,8 @@ def describe_configs(conn, kind, name, keys=None, version=1, synonyms=False):
     return r.array(read_resource)[0]
 
 
-def describe_topic_partitions(conn, topic):
-    """Partitions by number."""
+def describe_topic(conn, topic):
+    """The topic's error, and its partitions by number."""
     w = writer(wire.DESCRIBE_TOPIC_PARTITIONS, 0)
     w.array([topic], lambda name: w.string(name).tags()).i32(1000).i8(-1).tags()
     r = conn.call(wire.DESCRIBE_TOPIC_PARTITIONS, 0, w.done())
@@ -388,8 +388,9 @@ def describe_topic_partitions(conn, topic):
         return index, out
 
     r.i32()
-    return r.array(lambda: (r.i16(), r.string(), r.uuid(), r.i8(), r.array(read_partition),
-                            r.i32(), r.tags()))[0][4]
+    fields = r.array(lambda: (r.i16(), r.string(), r.uuid(), r.i8(), r.array(read_partition),
+                              r.i32(), r.tags()))[0]
+    return Answer(error=fields[0], partitions=dict(fields[4]))
 
 
 def describe_cluster(conn, version=0):

@@ -142,7 +142,7 @@ def test_c07_after_unclean_restarts_of_all_the_last_leader_leads_with_what_it_ac
 
     def look():
         with cluster.connect(1) as conn:
-            p = dict(api.describe_topic_partitions(conn, "dark"))[0]
+            p = api.describe_topic(conn, "dark").partitions[0]
         return (p.leader, p.isr, p.elr, p.last_known_elr) == (-1, [2], [3], [2])
     until(look, what="a wait for the other replica, as this one may have lost something")
     cluster.start(3)

@@ -71,6 +71,7 @@ def closed_after_s(conn, ask):
     pytest.param(lambda conn: groups.find_coordinator(conn, "group"), 1, id="coordinator"),
     pytest.param(lambda conn: api.delete_records(conn, "t", 0), 1, id="change"),
     pytest.param(lambda conn: api.metadata(conn, ["t"]), 2, id="metadata"),
+    pytest.param(lambda conn: api.describe_topic(conn, "t"), 2, id="description"),
     pytest.param(api.init_producer_id, 0, id="producer_id")])
 def test_it_closes_a_connection_that_depends_on_its_metadata(cluster, behind, ask, sessions):
     with cluster.connect(behind) as conn:
@@ -80,7 +81,8 @@ def test_it_closes_a_connection_that_depends_on_its_metadata(cluster, behind, as
 def test_it_leaves_an_unknown_topic_to_the_others(cluster, behind):
     with cluster.connect(behind) as conn:
         answer = api.metadata(conn, ["new"], auto_create=True)
-    assert [topic.error for topic in answer.topics] == [LEADER_NOT_AVAILABLE]
+        described = api.describe_topic(conn, "new")
+    assert [topic.error for topic in (*answer.topics, described)] == [LEADER_NOT_AVAILABLE] * 2
 
 
 def test_it_keeps_connections_again_when_it_is_back(cluster, harm, behind):

@@ -32,7 +32,7 @@ def damage(cluster, node, topic):
 
 def described(cluster, node, topic):
     with cluster.connect(node) as conn:
-        return dict(api.describe_topic_partitions(conn, topic))[0]
+        return api.describe_topic(conn, topic).partitions[0]
 
 
 def offline_replicas(cluster, node, topic):
