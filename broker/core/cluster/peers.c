@@ -12,6 +12,7 @@
 
 struct peer {
     int32_t node_id;
+    int64_t epoch; /* of the registration that the connection is for */
     struct client *client;
     bool by_controller; /* it is connected to the CONTROLLER listener */
 };
@@ -146,7 +147,7 @@ bool peers_connect_as_node(const struct peers *p, struct net_thread *thread,
 
 /* --- Shared connections --- */
 
-static struct peer *peer_get(struct peers_thread *t, int32_t node_id)
+static struct peer *peer_of_node(struct peers_thread *t, int32_t node_id)
 {
     FOR_EACH (peer, t->peers.items, t->peers.count)
         if ((*peer)->node_id == node_id)
@@ -154,6 +155,18 @@ static struct peer *peer_get(struct peers_thread *t, int32_t node_id)
     struct peer *peer = mem_zalloc(sizeof(*peer));
     peer->node_id = node_id;
     vec_push(&t->peers, peer);
+    return peer;
+}
+
+/* A machine that loses power closes nothing. A request on its old connection would be refused. */
+static struct peer *peer_get(struct peers_thread *t, const struct image_broker *b) ON(NET)
+{
+    struct peer *peer = peer_of_node(t, b->node_id);
+    if (b->epoch > peer->epoch) {
+        struct client *old = peer->client;
+        *peer = (struct peer){.node_id = b->node_id, .epoch = b->epoch};
+        client_free(old);
+    }
     return peer;
 }
 
@@ -172,7 +185,7 @@ struct client *peers_client(struct peers *p, struct net_thread *thread,
     struct peers_thread *t = &p->threads[thread->index];
     if (t->stopped)
         return NULL;
-    struct peer *peer = peer_get(t, b->node_id);
+    struct peer *peer = peer_get(t, b);
     /* With an authorizer, a port for clients may refuse the calls of nodes. */
     if (p->parts.controller_tls != NULL ? !tls_is_optional(p->parts.controller_tls)
                                         : p->parts.authorized) {

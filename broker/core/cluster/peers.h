@@ -42,7 +42,7 @@ void peers_free(struct peers *p);
 void peers_look_up(struct peers *p, const struct image *img);
 
 /* Returns this thread's shared connection to a broker. Returns NULL if the metadata has no address
- * for it, or after peers_stop(). */
+ * for it, or after peers_stop(). The connection is replaced if the broker has registered anew. */
 struct client *peers_client(struct peers *p, struct net_thread *thread,
                             const struct image_broker *b) ON(NET);
 /* Closes this thread's shared connections to the brokers that are not needed, and so ends their
