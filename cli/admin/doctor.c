@@ -202,13 +202,15 @@ struct broker_clock {
     int64_t ahead_ms; /* of the clock here */
 };
 
+/* A broker that has told no time may agree with any other. */
 static void outliers_tell(struct doctor *d, const struct broker_clock *clocks, size_t count)
 {
+    size_t brokers = d->cluster->nodes.count;
     FOR_EACH (clock, clocks, count) {
-        size_t near = 0;
+        size_t near = brokers - count;
         FOR_EACH (other, clocks, count)
             near += llabs(other->ahead_ms - clock->ahead_ms) <= CLOCK_FAR_MS;
-        if (2 * near <= count)
+        if (2 * near <= brokers)
             doctor_tell(d, FINDING_BAD, "clock",
                         "A Millrace broker with such a clock expires nothing, so its disks fill. "
                         "Correct the clock.",
@@ -219,14 +221,13 @@ static void outliers_tell(struct doctor *d, const struct broker_clock *clocks, s
 
 static void clocks_compare(struct doctor *d, struct broker_clock *clocks, size_t *count)
 {
-    bool agree = false, apart = false;
+    bool apart = false;
     for (size_t i = 0; i < d->cluster->nodes.count; i++) {
         struct cluster_node *node = &d->cluster->nodes.items[i];
         int64_t theirs_ms = clock_ask(d, node);
         int64_t apart_ms = llabs(clock_wall_ms() - theirs_ms);
         if (theirs_ms > 0)
             clocks[(*count)++] = (struct broker_clock){node->id, theirs_ms - clock_wall_ms()};
-        agree = agree || (theirs_ms > 0 && apart_ms <= CLOCKS_MS);
         if (theirs_ms <= 0 || apart_ms <= CLOCKS_MS)
             continue;
         apart = true;
@@ -236,7 +237,7 @@ static void clocks_compare(struct doctor *d, struct broker_clock *clocks, size_t
             node->id, (long long)apart_ms / 1000,
             theirs_ms > clock_wall_ms() ? "later" : "earlier");
     }
-    if (agree && !apart)
+    if (*count > 0 && *count == d->cluster->nodes.count && !apart)
         doctor_tell(d, FINDING_GOOD, "clock", NULL, "the clocks agree");
 }
 

@@ -2,13 +2,17 @@
 import contextlib
 import json
 import sqlite3
+import subprocess
 import time
+
+import pytest
 
 import metrics
 from commands import run_program
 from load import read_messages
 from messages import ask
 from millrace_cluster import until
+from model import MODEL
 from raw import api
 from raw.records import batch, batches, now_ms
 
@@ -145,3 +149,17 @@ def test_a_wrong_clock_refuses_no_record_while_the_clocks_have_no_majority(clust
         errors = [api.produce(conn, "plain", batch([b"x"], timestamps=[now_ms() + ahead_ms])).error
                   for ahead_ms in (0, 86_400_000)]
     assert errors == [0, INVALID_TIMESTAMP]
+
+
+@pytest.mark.parametrize("ahead_s", [0, MONTH_S])
+def test_doctor_draws_no_conclusion_from_the_clocks_that_it_could_not_read(make_cluster, ahead_s):
+    cluster = make_cluster(5, broker_session_timeout_ms=9000)
+    cluster.set_clock(1, ahead_s)
+    controller = cluster.controller()
+    right, *unread = sorted(set(cluster.ids()) - {1}, key=lambda node: node != controller)
+    for node in unread:  # a broker tells its time only if it reaches the controller
+        MODEL.links[node][controller].closed_port = int(cluster.address(controller).split(":")[1])
+    said = subprocess.run([cluster.binary, "doctor", "-b", cluster.address(right)], text=True,
+                          stdout=subprocess.PIPE, check=False).stdout
+    assert ("the time on broker 1" in said) == (ahead_s != 0)
+    assert f"the clock of broker {right}" not in said and "the clocks agree" not in said
