@@ -309,14 +309,21 @@ int node_data_open(struct node *n, const struct quorum_callbacks *quorum,
         rc = folders_tell_apart(dirs, &count);
     if (rc == 0)
         rc = folders_check(&n->config, dirs, count, n->records_cluster_id);
+    int64_t reserve_bytes = config_number(&n->config, CONFIG_LOG_RESERVE);
+    const char *metadata = config_text(&n->config, CONFIG_METADATA_DIR);
+    bool has_metadata_dir = metadata != NULL && *metadata != '\0';
     for (int i = 0; rc == 0 && i < count; i++)
-        reserve_before_start(&fs_real, dirs[i], config_number(&n->config, CONFIG_LOG_RESERVE));
+        reserve_before_start(&fs_real, dirs[i], reserve_bytes);
+    if (rc == 0 && has_metadata_dir)
+        reserve_before_start(&fs_real, metadata, reserve_bytes);
     /* The quorum starts first, because its folder's lock shows whether another process uses this
      * data. */
     if (rc == 0)
         rc = quorum_begin(n, quorum, quorum_run);
     if (rc == 0)
         rc = replicas_begin(n, dirs, count, replicas);
+    if (rc == 0 && has_metadata_dir)
+        (void)reserve_after_start(&fs_real, metadata, reserve_bytes);
     for (int i = 0; i < count; i++)
         free(dirs[i]);
     return rc;

@@ -22,66 +22,77 @@
 /* With less than this part of the reserve free, the metadata's database may not be made. */
 #define FULL_AT_START 16
 
-static void file_path(const struct log_dir *dir, char path[FS_PATH_MAX])
+static void file_path(const char *dir, char path[FS_PATH_MAX])
 {
-    snprintf(path, FS_PATH_MAX, "%s/" FILE_NAME, dir->path);
+    snprintf(path, FS_PATH_MAX, "%s/" FILE_NAME, dir);
 }
 
-static bool has_room(const struct replicas *rs, const struct log_dir *dir, int times)
+static bool has_room(const struct fs *fs, const char *dir, int64_t reserve_bytes, int times)
 {
-    int64_t free_bytes = rs->fs->free_bytes(rs->fs->arg, dir->path);
-    return free_bytes >= 0 && free_bytes / times >= rs->options.reserve_bytes;
+    int64_t free_bytes = fs->free_bytes(fs->arg, dir);
+    return free_bytes >= 0 && free_bytes / times >= reserve_bytes;
 }
 
 /* If the file system cannot reserve blocks, there is no reserve. A full disk is noticed all the
  * same. */
-static void hold(struct replicas *rs, const struct log_dir *dir)
+static void hold(const struct fs *fs, const char *dir, int64_t reserve_bytes)
 {
     char path[FS_PATH_MAX];
     struct fs_file file;
     file_path(dir, path);
-    int err = rs->fs->open(rs->fs->arg, path, FS_CREATE, &file);
+    int err = fs->open(fs->arg, path, FS_CREATE, &file);
     if (err == 0) {
-        err = rs->fs->reserve(rs->fs->arg, file, rs->options.reserve_bytes);
-        rs->fs->close(rs->fs->arg, file);
+        err = fs->reserve(fs->arg, file, reserve_bytes);
+        fs->close(fs->arg, file);
     }
     if (err != 0)
         LOG_WARN("could not reserve disk space", "file=%s error=\"%s\"", path, strerror(-err));
 }
 
 /* Whether an earlier process has left the reserve file. */
-static bool is_held(const struct replicas *rs, const struct log_dir *dir)
+static bool is_held(const struct fs *fs, const char *dir)
 {
     char path[FS_PATH_MAX];
     struct fs_file file;
     file_path(dir, path);
-    if (rs->fs->open(rs->fs->arg, path, FS_READ, &file) != 0)
+    if (fs->open(fs->arg, path, FS_READ, &file) != 0)
         return false;
-    rs->fs->close(rs->fs->arg, file);
+    fs->close(fs->arg, file);
     return true;
 }
 
 void reserve_before_start(const struct fs *fs, const char *dir, int64_t reserve_bytes)
 {
     char path[FS_PATH_MAX];
-    snprintf(path, sizeof(path), "%s/" FILE_NAME, dir);
+    file_path(dir, path);
     int64_t free_bytes = fs->free_bytes(fs->arg, dir);
     /* reserve_open() then finds no file, and reports the full disk. */
     if (free_bytes >= 0 && free_bytes < reserve_bytes / FULL_AT_START)
         (void)!fs->remove(fs->arg, path);
 }
 
+bool reserve_after_start(const struct fs *fs, const char *dir, int64_t reserve_bytes)
+{
+    if (reserve_bytes <= 0)
+        return true;
+    if (!is_held(fs, dir) && !has_room(fs, dir, reserve_bytes, ROOM_AT_START))
+        return false;
+    hold(fs, dir, reserve_bytes);
+    return true;
+}
+
 void reserve_open(struct replicas *rs)
 {
     for (int i = 0; i < rs->dirs_count; i++) {
         struct log_dir *dir = &rs->dirs[i];
-        if (dir->failed || rs->options.reserve_bytes <= 0)
-            continue;
-        if (is_held(rs, dir) || has_room(rs, dir, ROOM_AT_START))
-            hold(rs, dir);
-        else
+        if (!dir->failed && !reserve_after_start(rs->fs, dir->path, rs->options.reserve_bytes))
             reserve_give(rs, i); /* the little space that is left is needed for making room */
     }
+}
+
+static bool may_append(const struct replicas *rs, const struct log_dir *dir)
+{
+    return has_room(rs->fs, dir->path, rs->options.reserve_bytes, ROOM);
 }
 
 void reserve_give(struct replicas *rs, int index)
@@ -90,7 +101,7 @@ void reserve_give(struct replicas *rs, int index)
     char path[FS_PATH_MAX];
     if (rs->options.reserve_bytes <= 0 || atomic_exchange(&dir->full, true))
         return;
-    file_path(dir, path);
+    file_path(dir->path, path);
     int err = dir->fs->remove(dir->fs->arg, path);
     LOG_ERROR("the disk of a log folder is full",
               "dir=%s reserve=%s next=\"appends are refused until there is free space\"", dir->path,
@@ -100,7 +111,7 @@ void reserve_give(struct replicas *rs, int index)
 bool reserve_help(struct replicas *rs, int index)
 {
     const struct log_dir *dir = &rs->dirs[index];
-    if (rs->options.reserve_bytes <= 0 || atomic_load(&dir->full) || has_room(rs, dir, ROOM))
+    if (rs->options.reserve_bytes <= 0 || atomic_load(&dir->full) || may_append(rs, dir))
         return false;
     reserve_give(rs, index);
     return true;
@@ -108,9 +119,9 @@ bool reserve_help(struct replicas *rs, int index)
 
 void reserve_tick(struct log_dir *dir)
 {
-    if (!atomic_load(&dir->full) || !has_room(dir->owner, dir, ROOM))
+    if (!atomic_load(&dir->full) || !may_append(dir->owner, dir))
         return;
-    hold(dir->owner, dir);
+    hold(dir->owner->fs, dir->path, dir->owner->options.reserve_bytes);
     atomic_store(&dir->full, false);
     LOG_INFO("a log folder has room again", "dir=%s", dir->path);
     replicas_roles_due(dir->owner);

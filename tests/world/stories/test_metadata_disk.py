@@ -37,3 +37,16 @@ def test_a_leader_whose_metadata_disk_is_full_loses_no_record_with_acks_1(playin
             assert "this broker is fenced" in node.log_since_start()
             time.sleep(10)
     assert not play.clients.lost_acks1
+
+
+def test_a_node_starts_although_that_disk_is_full(playing):
+    with playing(PLAN) as play:
+        for node in play.nodes() * 2:  # the second time, it must have made its reserve anew
+            node.stop()
+            with play.harms.doing("full", node):
+                node.release()
+                time.sleep(3)
+                assert "node: started" in node.log_since_start()
+            with play.harms.doing("stop", node):
+                pass
+            assert play.await_whole()
