@@ -64,12 +64,14 @@ struct end {
     int host, port, process;
     bool listens, is_connecting, is_connected, is_broken, has_shut_writes, has_shut_reads;
     bool drops_at_close, keeps_alive, has_probe_timer, is_held, spares_thin_streams;
+    bool probes_window;
     int error;
     int unaccepted; /* of a listener */
     int copies;     /* descriptors that it has beside the first */
     int64_t written, sent, arrived, acknowledged, read, ring_base;
     int64_t last_arrival_ns, stalled_since_ns, backoff_ns, user_timeout_ns, probe_ns;
-    uint32_t round; /* rises with each loss, which voids the packets that are on their way */
+    int64_t full_since_ns; /* the peer has read nothing since, and its window was full */
+    uint32_t round;        /* rises with each loss, which voids the packets that are on their way */
     uint32_t retransmissions, changes, failed_probes;
     uint8_t repeats, doublings; /* since the last acknowledgement: packets sent again, and pauses */
     struct waiter waiters[2];

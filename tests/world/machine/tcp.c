@@ -27,7 +27,7 @@
 /* Connections take turns on a thin link, each for so long. */
 #define SHARE_NS (5 * MS_NS)
 
-enum kind { SYN, SYN_ACK, DATA, RESET, SEND_AGAIN, PROBE };
+enum kind { SYN, SYN_ACK, DATA, RESET, SEND_AGAIN, PROBE, WINDOW_PROBE };
 
 static int index_of(struct socket s)
 {
@@ -72,6 +72,11 @@ static int64_t free_bytes(const struct end *e)
     return MIN(shared->model.window_bytes, RING_BYTES) - (e->written - e->read);
 }
 
+static bool has_room(const struct end *e)
+{
+    return free_bytes(e) >= shared->model.window_bytes / 3;
+}
+
 uint32_t tcp_events(struct socket s)
 {
     const struct end *e = tcp_end(s);
@@ -82,9 +87,9 @@ uint32_t tcp_events(struct socket s)
     if (!e->is_connected)
         return e->is_connecting ? 0 : POLLOUT | POLLHUP;
     bool reads_ended = e->has_shut_reads || has_peer_ended_stream(s);
-    bool has_room = e->has_shut_writes || free_bytes(e) >= shared->model.window_bytes / 3;
+    bool writes = e->has_shut_writes || has_room(e);
     return (unread_bytes(s) > 0 ? POLLIN : 0) | (reads_ended ? POLLIN | POLLRDHUP : 0) |
-           (has_room ? POLLOUT : 0) | (reads_ended && e->has_shut_writes ? POLLHUP : 0);
+           (writes ? POLLOUT : 0) | (reads_ended && e->has_shut_writes ? POLLHUP : 0);
 }
 
 static bool still_waits(const struct waiter *w)
@@ -281,6 +286,36 @@ static void on_syn_ack(struct socket receiver)
     announce(receiver);
 }
 
+/* Whether a probe of this end gets a reset. */
+static bool is_forgotten(struct socket s)
+{
+    const struct end *peer = tcp_peer(s);
+    return gets_through(s) && gets_through(other_side(s)) &&
+           (peer->state == END_GONE || peer->is_broken);
+}
+
+/* A sender that waits for its reader has no packet on its way. So it probes, with pauses that
+ * double. The user timeout counts even if the probes are answered. */
+static void window_probe(struct socket s)
+{
+    struct end *e = tcp_end(s);
+    int64_t now_ns = shared->model.now_ns;
+    if (!e->probes_window)
+        e->full_since_ns = now_ns;
+    e->probes_window =
+        e->state == END_OPEN && !e->is_broken && e->acknowledged >= e->written && !has_room(e);
+    if (!e->probes_window)
+        return;
+    int64_t end_ns = e->user_timeout_ns != 0 ? e->full_since_ns + e->user_timeout_ns : INT64_MAX;
+    int64_t pause_ns = MIN(now_ns - e->full_since_ns + FIRST_BACKOFF_NS, BACKOFF_NS_MAX);
+    if (now_ns >= end_ns)
+        break_off(s, ETIMEDOUT);
+    else if (is_forgotten(s))
+        break_off(s, ECONNRESET);
+    else
+        schedule(s, WINDOW_PROBE, MIN(now_ns + pause_ns, end_ns));
+}
+
 static void on_data(struct socket s, int64_t position)
 {
     struct end *e = tcp_end(s), *peer = tcp_peer(s);
@@ -306,6 +341,8 @@ static void on_data(struct socket s, int64_t position)
     /* If the answer is lost, so is the acknowledgement in it. Either end may repeat first. */
     e->retransmissions += chance_one_in(2 * link_of(other_side(s))->loses_one_in);
     e->acknowledged = position;
+    if (!e->probes_window)
+        window_probe(s);
     if (e->state == END_CLOSED && position > e->written) {
         forget(s);
     } else if (e->backoff_ns != 0) {
@@ -317,12 +354,12 @@ static void on_data(struct socket s, int64_t position)
 
 static void on_probe(struct socket s)
 {
-    struct end *e = tcp_end(s), *peer = tcp_peer(s);
+    struct end *e = tcp_end(s);
     if (e->state != END_OPEN || e->is_broken)
         return;
     bool is_answered = gets_through(s) && gets_through(other_side(s));
     e->failed_probes = is_answered ? 0 : e->failed_probes + 1;
-    if (is_answered && (peer->state == END_GONE || peer->is_broken))
+    if (is_forgotten(s))
         break_off(s, ECONNRESET);
     else if (e->failed_probes > PROBES_MAX)
         break_off(s, ETIMEDOUT);
@@ -342,6 +379,8 @@ static void on_packet(const struct packet *p)
         on_syn_ack(other_side(s));
     else if (p->kind == PROBE)
         on_probe(s);
+    else if (p->kind == WINDOW_PROBE)
+        window_probe(s);
     else if (p->kind == SYN && !is_void)
         on_syn(s);
     else if (p->kind == DATA && !is_void)
@@ -461,6 +500,7 @@ void tcp_took(struct socket s, int64_t size)
 {
     bool had_room = tcp_events(other_side(s)) & POLLOUT;
     tcp_peer(s)->read += size;
+    tcp_peer(s)->full_since_ns = shared->model.now_ns;
     if (!had_room)
         announce(other_side(s));
 }

@@ -13,7 +13,7 @@ if "world" in sys.argv:
 
 PATIENCE_MS = 10_000
 READABLE = select.POLLIN | select.POLLRDHUP
-SO_ATTACH_FILTER, TCP_THIN_LINEAR_TIMEOUTS = 26, 16
+SO_ATTACH_FILTER, SO_DETACH_FILTER, TCP_THIN_LINEAR_TIMEOUTS = 26, 27, 16
 DROP_ALL = ctypes.create_string_buffer(struct.pack("HBBI", 6, 0, 0, 0))  # a filter: "return 0"
 
 
@@ -113,6 +113,19 @@ def edges():
     return [seen, outcome(watched.register, near), outcome(watched.unregister, far)]
 
 
+def lose_packets_to(sock):
+    if "world" in sys.argv:
+        model.MODEL.links[0][0].is_cut = True
+    sock.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER,
+                    struct.pack("HP", 1, ctypes.addressof(DROP_ALL)))
+
+
+def stop_losing_packets_to(sock):
+    if "world" in sys.argv:
+        model.MODEL.links[0][0].is_cut = False
+    sock.setsockopt(socket.SOL_SOCKET, SO_DETACH_FILTER, 0)
+
+
 def lossy_pair():
     """All packets to the second socket are lost."""
     with socket.create_server(("127.0.0.1", 0)) as listener:
@@ -122,17 +135,14 @@ def lossy_pair():
         near.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         near.connect(listener.getsockname())
         far = listener.accept()[0]
-    if "world" in sys.argv:
-        model.MODEL.links[0][0].is_cut = True
-    far.setsockopt(socket.SOL_SOCKET, SO_ATTACH_FILTER,
-                   struct.pack("HP", 1, ctypes.addressof(DROP_ALL)))
+    lose_packets_to(far)
     return near, far
 
 
 def pauses_that_do_not_double():
     seen = []
     for is_wanted, size in (False, 1), (True, 1), (True, 3 * 1448), (True, 3 * 1460 + 1):
-        near, _far = lossy_pair()
+        near, far = lossy_pair()
         near.setsockopt(socket.IPPROTO_TCP, TCP_THIN_LINEAR_TIMEOUTS, is_wanted)
         near.send(bytes(size))
         doublings = 0
@@ -140,11 +150,38 @@ def pauses_that_do_not_double():
             assert events(near, 0, 10) == []
             repeats, _, doublings = near.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 5)[2:]
         seen.append(repeats - doublings)
-        if "world" in sys.argv:
-            model.MODEL.links[0][0].is_cut = False
+        stop_losing_packets_to(far)
     return seen
+
+
+def fill(sock):
+    """Sends until there is no room any more, and returns the error."""
+    sock.setblocking(False)
+    while (result := outcome(sock.send, bytes(1 << 16))).isdigit() or (
+            result == "EAGAIN" and events(sock, select.POLLOUT, 300)):
+        pass
+    return result
+
+
+def full_window_and_a_peer_that_is_gone():
+    near, far = pair()
+    full = fill(near)
+    lose_packets_to(near)
+    far.close()
+    unaware = events(near, 0, 100)
+    stop_losing_packets_to(near)
+    return [full, unaware, events(near, 0), outcome(near.send, b"x")]
+
+
+def full_window_and_a_user_timeout():
+    near, _far = pair()
+    near.setsockopt(socket.IPPROTO_TCP, socket.TCP_USER_TIMEOUT, 1000)
+    result = fill(near)
+    events(near, 0)
+    return outcome(near.send, b"x") if result == "EAGAIN" else result
 
 
 print(json.dumps({case.__name__: case() for case in (
     refused, port_in_use, close_after_data, close_with_unread_data, close_without_linger,
-    half_close, listener_closes, reader_that_waits, edges, pauses_that_do_not_double)}))
+    half_close, listener_closes, reader_that_waits, edges, pauses_that_do_not_double,
+    full_window_and_a_peer_that_is_gone, full_window_and_a_user_timeout)}))
