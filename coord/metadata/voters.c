@@ -97,6 +97,18 @@ static struct voters_change demote(const struct voters_member *members, int coun
     return (struct voters_change){0};
 }
 
+/* Whether a majority has answered at least `ms` later than this voter. A leader that hears nobody
+ * may be deaf itself. */
+static bool falls_silent(const struct voters_member *members, int count,
+                         const struct voters_member *voter, int64_t ms)
+{
+    int lead = 0;
+    FOR_EACH (m, members, count)
+        if (m->voter)
+            lead += m->leader || voter->silent_ms - m->silent_ms >= ms ? 1 : -1;
+    return lead > 0;
+}
+
 struct voters_change voters_next(const struct voters_member *members, int count, int wanted,
                                  int64_t replace_ms)
 {
@@ -110,7 +122,8 @@ struct voters_change voters_next(const struct voters_member *members, int count,
         if (hand_over.step != VOTERS_SETTLED)
             return hand_over;
         voters += m->voter;
-        if (m->voter && !m->leader && m->silent_ms >= (m->leaving ? ALIVE_MS : replace_ms))
+        if (m->voter && !m->leader &&
+            falls_silent(members, count, m, m->leaving ? ALIVE_MS : replace_ms))
             silent = m;
         if (m->voter && m->leaving)
             leaving = m;

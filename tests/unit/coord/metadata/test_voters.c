@@ -45,6 +45,19 @@ TEST(dead_voter_loses_its_vote_before_another_gets_one)
     expect(next(m, 4, 3), VOTERS_SETTLED, -1);
 }
 
+/* The others would then need the deaf leader for their majority. */
+TEST(leader_that_hears_nobody_takes_no_vote_away)
+{
+    struct voters_member m[] = {voter(1), voter(2), voter(3), standby(4)};
+    m[0].leader = true;
+    m[0].silent_ms = SILENT_MS; /* it sends nothing to itself */
+    m[1].silent_ms = m[3].silent_ms = 990;
+    m[2].silent_ms = 1000;
+    expect(voters_next(m, 4, 3, 1000), VOTERS_SETTLED, -1);
+    m[2].silent_ms = 1990; /* it was silent long before the others */
+    expect(voters_next(m, 4, 3, 1000), VOTERS_DEMOTE, 3);
+}
+
 TEST(spare_controller_gets_a_vote_before_a_broker)
 {
     struct voters_member m[] = {voter(1), voter(2), standby(4), standby(7)};
