@@ -64,6 +64,13 @@ def promise_of(plan: Plan, kind: str, strength: float = 0, only_votes: bool = Fa
     }[kind]
 
 
+def tells_of_loss(log: str) -> bool:
+    """Whether a node has given something up after an error of its disk. What is simply written
+    again leaves nothing to report: a checkpoint, or the copy of a move between disks."""
+    return any(" ERROR " in line and "Input/output error" in line and "-future " not in line
+               for line in log.splitlines())
+
+
 def _problems(output: str) -> list[str]:
     return [*PROBLEM.findall(output), *NOT_WHOLE.findall(output),
             *(f"broker {node} is {state}" for node, state in NOT_UP.findall(output))]

@@ -2,7 +2,7 @@
 import socket
 import time
 
-from claims import COMMANDS, STATUS, TOLD_S, Known, Said, contradictions, promise_of
+from claims import COMMANDS, STATUS, TOLD_S, Known, Said, contradictions, promise_of, tells_of_loss
 from harms import describe, failing_syncs, loses_one_in, slow_sync_ns
 from nodes import HTTP_PORT, Cluster, Node
 from story import Harm, Partition
@@ -29,11 +29,8 @@ def _isrs_without(watch: Watch, asked: int, nodes: tuple[int, ...]) -> set[tuple
 
 
 def _has_lasting_error(node: Node, harm: Harm) -> bool:
-    """The disk's syncs keep failing, or the node has given something up after one failure. A file
-    that is simply written again, such as a checkpoint, leaves nothing to report."""
-    return 0 < node.host.disks[harm.other].failing_syncs < failing_syncs(harm.choice) or any(
-        " ERROR " in line and "Input/output error" in line
-        for line in node.log_since_start().splitlines())
+    keeps_failing = 0 < node.host.disks[harm.other].failing_syncs < failing_syncs(harm.choice)
+    return keeps_failing or tells_of_loss(node.log_since_start())
 
 
 def _crowded(cluster: Cluster) -> frozenset[str]:

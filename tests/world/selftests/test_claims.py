@@ -3,7 +3,7 @@ from dataclasses import replace
 
 import pytest
 
-from claims import DOCTOR, STATUS, Known, Said, contradictions, promise_of
+from claims import DOCTOR, STATUS, Known, Said, contradictions, promise_of, tells_of_loss
 from plan import PASSING, draw_usual
 
 PLAN = replace(draw_usual(1), hardware="cloud", disks=1)
@@ -63,3 +63,12 @@ def test_the_harmed_node_is_reported_as_promised(facts: Known, said: Said, findi
 def test_no_kind_of_harm_excuses_these_reports(said: Said, finding: str) -> None:
     for kind in PASSING:
         assert finding in "\n".join(contradictions(known(kind), said)), kind
+
+
+@pytest.mark.parametrize("line, is_loss", [
+    ('0 ERROR log: log failed dir=/logs/t-2 reason="Input/output error"', True),
+    ('0 ERROR log: log failed dir=/logs/t-2.id-future reason="Input/output error"', False),
+    ('0 WARN checkpoints: not written error="Input/output error"', False),
+])
+def test_only_an_error_that_costs_something_must_be_reported(line, is_loss):
+    assert tells_of_loss(f"0 INFO node: started\n{line}\n") == is_loss
