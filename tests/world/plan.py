@@ -127,6 +127,11 @@ class Plan:
         return self.clients.topic_settings.get("write.caching") == "true"
 
     @property
+    def overloads_slow_disks(self) -> bool:
+        """Without a journal, new segments every few seconds need more syncs than they can do."""
+        return self.settings.items() >= {("log.journal.bytes", 0), ("log.roll.ms", 3000)}
+
+    @property
     def has_kafkas_times(self) -> bool:
         return KAFKAS_TIMES.items() <= self.settings.items()
 

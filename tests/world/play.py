@@ -31,6 +31,7 @@ WHOLE_S = 120  # the third demotion in a row lasts 20 s, and the fifth 80 s
 WARM_UP_S = 1.0
 AIM_S = 0.05
 CATCH_UP_S = 15  # beside the time that a thin link needs for the bytes
+OVERLOAD_S = 30  # it ends by itself, because guarantees.md lets a move wait for it
 
 
 class Play:
@@ -148,7 +149,8 @@ class Play:
                 truth.check_reported(self.cluster, self.watch, harm)
             time.sleep(max(0, harm.began_at + step.lasts_s - time.monotonic()))
             if step.lasts_s == WHILE_WORK_LASTS:
-                work_done.wait()
+                is_overload = step.kind == "slow" and self.plan.overloads_slow_disks
+                work_done.wait(OVERLOAD_S if is_overload else None)
             if act.name == "backlog" and step.lasts_s == WHILE_WORK_LASTS:
                 self._await_catch_up(node, step)
 
