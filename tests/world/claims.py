@@ -44,8 +44,10 @@ class Said(NamedTuple):
 
 def promise_of(plan: Plan, kind: str, strength: float = 0, only_votes: bool = False) -> Promise:
     """From docs/recovery.md, and "Probes" in docs/console.md. `strength` is the milliseconds of a
-    slow sync, the share of lost packets, 1 if a node runs on with a lasting disk error, or 1 if
-    the disk that hangs has the metadata."""
+    slow sync, the share of lost packets, 1 if a node runs on with a lasting disk error, 1 if a
+    disk is still full, or 1 if the disk that hangs has the metadata."""
+    if kind == "full" and not strength:
+        return Promise()
     if only_votes and kind in ("hang", "freeze") and strength:
         return Promise(COMMANDS)
     if only_votes and kind not in (*PLAIN, "deaf", "far", "thin"):

@@ -9,6 +9,7 @@ from story import Harm, Partition
 from watch import LOOK_S, Watch, until
 
 FORGOTTEN_S = 120  # so long after the cluster is whole again, nothing may be reported
+ROOM_BYTES = 2 * (16 << 20)  # with twice its reserve, a log directory takes writes again
 
 
 def probe(address: str, name: str) -> int | None:
@@ -33,6 +34,12 @@ def _has_lasting_error(node: Node, harm: Harm) -> bool:
     return keeps_failing or tells_of_loss(node.log_since_start())
 
 
+def _is_still_full(node: Node, harm: Harm) -> bool:
+    """A preallocated segment gives back much room when it ends."""
+    disk = node.host.disks[harm.other]
+    return bool(disk.capacity_bytes - disk.used_bytes < ROOM_BYTES)
+
+
 def _crowded(cluster: Cluster) -> frozenset[str]:
     """A topic that is created while a rack is down has no replica there."""
     plan = cluster.plan
@@ -55,6 +62,7 @@ def _look(cluster: Cluster, watch: Watch, harm: Harm, has_disk_error: bool) -> t
                if node.process and not node.is_paused and node.started_at <= harm.began_at}
     strength = {"slow": slow_sync_ns(harm.choice) / 1e6, "lossy": 1 / loses_one_in(harm.choice),
                 "hang": harm.other == 0, "freeze": harm.other == 0,
+                "full": harm.kind == "full" and _is_still_full(cluster.nodes[harm.node], harm),
                 "eio": has_disk_error and harm.node in running}.get(harm.kind, 0)
     return Known(set(cluster.everybody()), set(harm.nodes()), running,
                  {node for node, _ in missing} & running,

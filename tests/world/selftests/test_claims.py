@@ -43,6 +43,8 @@ def says(output: str, status: int | None = 1, ready: int = 200) -> Said:
     (known("oneway"), says(DEMOTED, ready=503), ""),
     (known("oneway"), says(DEMOTED), "/readyz of no harmed node"),
     (known("eio", 1), WELL, "names no harmed node"),
+    (known("full", 1), WELL, "names no harmed node"),
+    (known("full", 0), WELL, ""),
     (known("clock"), WELL, "`millrace doctor` names no harmed node")])
 def test_the_harmed_node_is_reported_as_promised(facts: Known, said: Said, finding: str) -> None:
     found = "\n".join(contradictions(facts, said))
