@@ -23,6 +23,8 @@
 #define ROLE_WAIT_MS 500
 #define LOG_DIRS_MAX 32
 #define VOTERS_MAX   16
+/* Enough for a start. A reserve that suits the disks with the records might fill the metadata's. */
+#define METADATA_RESERVE_MAX ((int64_t)16 << 20)
 
 static void on_disk_full(void *arg)
 {
@@ -311,19 +313,21 @@ int node_data_open(struct node *n, const struct quorum_callbacks *quorum,
         rc = folders_check(&n->config, dirs, count, n->records_cluster_id);
     int64_t reserve_bytes = config_number(&n->config, CONFIG_LOG_RESERVE);
     const char *metadata = config_text(&n->config, CONFIG_METADATA_DIR);
+    int64_t metadata_bytes = MIN(reserve_bytes, METADATA_RESERVE_MAX);
     bool has_metadata_dir = metadata != NULL && *metadata != '\0';
     for (int i = 0; rc == 0 && i < count; i++)
         reserve_before_start(&fs_real, dirs[i], reserve_bytes);
     if (rc == 0 && has_metadata_dir)
-        reserve_before_start(&fs_real, metadata, reserve_bytes);
+        reserve_before_start(&fs_real, metadata, metadata_bytes);
     /* The quorum starts first, because its folder's lock shows whether another process uses this
      * data. */
     if (rc == 0)
         rc = quorum_begin(n, quorum, quorum_run);
     if (rc == 0)
         rc = replicas_begin(n, dirs, count, replicas);
-    if (rc == 0 && has_metadata_dir)
-        (void)reserve_after_start(&fs_real, metadata, reserve_bytes);
+    if (rc == 0 && has_metadata_dir && !reserve_after_start(&fs_real, metadata, metadata_bytes))
+        LOG_WARN("the metadata's disk has too little room for a reserve",
+                 "dir=%s next=\"free some space, or the next start may fail\"", metadata);
     for (int i = 0; i < count; i++)
         free(dirs[i]);
     return rc;

@@ -50,3 +50,10 @@ def test_a_node_starts_although_that_disk_is_full(playing):
             with play.harms.doing("stop", node):
                 pass
             assert play.await_whole()
+
+
+def test_a_large_reserve_for_the_records_does_not_fill_that_disk(playing):
+    with playing(dataclasses.replace(PLAN, settings={"log.dir.reserve.bytes": 1 << 30})) as play:
+        for node in play.nodes():
+            metadata, records = node.host.disks[:2]
+            assert 16 << 20 < metadata.used_bytes < 1 << 30 < records.used_bytes
