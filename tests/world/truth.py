@@ -9,7 +9,7 @@ from story import Harm, Partition
 from watch import LOOK_S, Watch, until
 
 FORGOTTEN_S = 120  # so long after the cluster is whole again, nothing may be reported
-ROOM_BYTES = 2 * (16 << 20)  # with twice its reserve, a log directory takes writes again
+RESERVE_BYTES = 16 << 20  # with twice this room, a log directory takes writes again
 
 
 def probe(address: str, name: str) -> int | None:
@@ -37,7 +37,8 @@ def _has_lasting_error(node: Node, harm: Harm) -> bool:
 def _is_still_full(node: Node, harm: Harm) -> bool:
     """A preallocated segment gives back much room when it ends."""
     disk = node.host.disks[harm.other]
-    return bool(disk.capacity_bytes - disk.used_bytes < ROOM_BYTES)
+    held_bytes = RESERVE_BYTES * (node.folders[harm.other] / "logs/.millrace-reserve").exists()
+    return bool(disk.capacity_bytes - disk.used_bytes + held_bytes < 2 * RESERVE_BYTES)
 
 
 def _crowded(cluster: Cluster) -> frozenset[str]:

@@ -476,6 +476,8 @@ ssize_t tcp_room(struct socket s, uint8_t **at)
 
 void tcp_wrote(struct socket s, int64_t size)
 {
+    if (has_room(tcp_end(s)))
+        tcp_end(s)->full_since_ns = shared->model.now_ns;
     tcp_end(s)->written += size;
     trace_add(size);
     send_data(s);
