@@ -9,6 +9,7 @@ from story import Harm, Partition
 from watch import LOOK_S, Watch, until
 
 FORGOTTEN_S = 120  # so long after the cluster is whole again, nothing may be reported
+CHECKPOINT_S = 5
 RESERVE_BYTES = 16 << 20  # with twice this room, a log directory takes writes again
 
 
@@ -79,6 +80,8 @@ def check_reported(cluster: Cluster, watch: Watch, harm: Harm) -> None:
     time.sleep(TOLD_S / 2)  # a disk fails only at its next sync, and the report needs time as well
     has_disk_error = harm.kind == "eio" and _has_lasting_error(cluster.nodes[harm.node], harm)
     time.sleep(TOLD_S / 2 + cluster.plan.later_s)
+    if harm.kind == "hang" and cluster.plan.has_write_caching:
+        time.sleep(CHECKPOINT_S)  # there may be no sync before the next checkpoint
     while True:
         after_s = round(time.monotonic() - began_at, 1)
         known, said = _look(cluster, watch, harm, has_disk_error)
