@@ -13,6 +13,7 @@ import sys
 import time
 import traceback
 
+import last_machine
 import newcomers
 from millrace_cluster import SLOWER
 from network import Network
@@ -170,6 +171,7 @@ def harmed(harm, victim, new_rig):
 CELLS = {f"{name}:{victim}": functools.partial(harmed, harm, victim)
          for name, harm in HARMS.items() for victim in harm.victims}
 CELLS["newcomers"] = newcomers.stuck
+CELLS["last-machine"] = last_machine.ended
 
 
 def run(binary, folder, name):

@@ -68,7 +68,7 @@ void producer_ids_next(struct producer_ids *ids, struct request *req, int64_t ti
         done(req, ERR_NONE, id);
         return;
     }
-    if (dead_end_sends_away(req)) { /* after an error, Java's producer would ask here again */
+    if (dead_end_may_close(req)) { /* after an error, Java's producer would ask here again */
         request_reply_silently(req, true);
         return;
     }

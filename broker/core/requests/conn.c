@@ -381,6 +381,11 @@ bool conn_is_of_java(const struct conn *c)
     return strcmp(c->software_name, "apache-kafka-java") == 0;
 }
 
+bool conn_may_be_of_kcat(const struct conn *c)
+{
+    return strcmp(c->software_name, "librdkafka") == 0;
+}
+
 /* --- From thread to thread --- */
 
 static struct net_thread *thread_of(const struct conn *c)

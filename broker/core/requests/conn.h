@@ -190,6 +190,8 @@ void conns_disconnect(struct conns *all);
 /* Whether its client is one of Millrace's commands. */
 bool conn_is_of_command(const struct conn *c);
 bool conn_is_of_java(const struct conn *c); /* Apache Kafka's own client */
+/* kcat gives only the name of its library. Bindings such as confluent-kafka give their own. */
+bool conn_may_be_of_kcat(const struct conn *c);
 /* Closes the connection now and abandons its parked requests. `reason` goes into the log line. With
  * NULL nothing is logged, for example when the client left. */
 void conn_close(struct conn *c, const char *reason) ON(NET);

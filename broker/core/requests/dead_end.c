@@ -30,9 +30,16 @@ bool dead_end_sends_away(const struct request *req)
            !conn_is_of_command(req->conn);
 }
 
+bool dead_end_may_close(const struct request *req)
+{
+    const struct conn *c = req->conn;
+    return dead_end_sends_away(req) && !conn_may_be_of_kcat(c) &&
+           (!c->has_read || conn_is_of_java(c));
+}
+
 bool dead_end_closes(struct request *req)
 {
-    if (!dead_end_sends_away(req) || (req->conn->has_read && !conn_is_of_java(req->conn)))
+    if (!dead_end_may_close(req))
         return false;
     int64_t kept_ms =
         sessions_for(req) * config_number(req->parts->config, CONFIG_SESSION_TIMEOUT_MS);

@@ -7,8 +7,8 @@
  * session, and then closes it at the next request that depends on its metadata.
  *
  * It may also be the last broker that runs, and then consumers need it. Java's just connect again.
- * But kcat would end, and drop the records that it has not printed yet. So a connection of any
- * other client stays once it has got records.
+ * A connection of any other client stays once it has got records. kcat ends when it has lost every
+ * broker, so its connections always stay.
  *
  * Millrace's commands may be meant for just this node. They stay, and Metadata tells them.
  */
@@ -18,5 +18,7 @@
 
 /* Whether the request's client should try another broker. */
 bool dead_end_sends_away(const struct request *req) ON(NET);
+/* Whether it is also a client that may lose its connection for that. */
+bool dead_end_may_close(const struct request *req) ON(NET);
 /* If so, and if its time is up, this ends the request and its connection, and returns true. */
 bool dead_end_closes(struct request *req) ON(NET) MUST_CHECK;

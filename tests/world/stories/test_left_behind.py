@@ -1,7 +1,7 @@
 """A broker has not learned that it has lost its roles, because it is cut off or cannot store the
 metadata. Clients that stay with the first broker that answers must be sent to the others.
 
-tests/harms/newcomers.py has the clients themselves.
+newcomers.py and last_machine.py in tests/harms have the clients themselves.
 """
 import subprocess
 import time
