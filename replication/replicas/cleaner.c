@@ -36,11 +36,11 @@ struct work {
     struct compaction *compaction;
 };
 
-/* Whether the replica is moving to another log folder. Compacting it meanwhile could remove a
- * tombstone that the copy does not have yet. The copy would then keep the deleted record. */
+/* Whether the replica shall move to another log folder, or still has a copy there. It must not be
+ * compacted then (disk_moves.h). */
 static bool moves(const struct replica *r) HOLDS(r->lock)
 {
-    return ENTRY(r)->wanted_dir >= 0;
+    return ENTRY(r)->wanted_dir >= 0 || ENTRY(r)->copy_dir >= 0;
 }
 
 static bool must_stop(void *arg)
@@ -135,7 +135,7 @@ static int compact_replica(struct cleaner *cleaner, struct replica *r, int64_t n
                                       .arg = &work};
     int64_t started_ms = clock_monotonic_ms();
     mutex_lock(&r->lock);
-    struct log *log = replica_log(r);
+    struct log *log = moves(r) ? NULL : replica_log(r);
     options.keeps_tombstones = !may_purge(cleaner, r);
     if (log != NULL)
         work.compaction =

@@ -174,20 +174,21 @@ int moves_retire(struct replica_entry *e)
 /* --- The copy --- */
 
 static struct move *move_begin(struct replica_entry *e, int dir,
-                               const struct partition_config *config, int64_t cleaned_offset)
+                               const struct partition_config *config, bool compacted)
 {
     struct replicas *rs = e->owner;
     const struct fs *fs = rs->dirs[dir].fs;
     char path[FS_PATH_MAX];
-    struct log_config log_config = config->log;
     struct log *log;
-    log_config.cleaned_offset = cleaned_offset;
     copy_folder(e, dir, path);
+    /* The log may have lost tombstones while the disk of an earlier copy was missing. */
+    if (compacted && partition_folder_remove(fs, path) != 0)
+        return NULL;
     /* If the copy was begun before a restart, all of it is checked again. */
     enum error_code err =
-        log_open(path, fs, &log_config, e->base.topic_id, false, 0, clock_wall_ms(), &log);
+        log_open(path, fs, &config->log, e->base.topic_id, false, 0, clock_wall_ms(), &log);
     if (err == ERR_CORRUPT_MESSAGE && partition_folder_remove(fs, path) == 0)
-        err = log_open(path, fs, &log_config, e->base.topic_id, false, 0, clock_wall_ms(), &log);
+        err = log_open(path, fs, &config->log, e->base.topic_id, false, 0, clock_wall_ms(), &log);
     if (err != ERR_NONE)
         return NULL;
     struct move *move = mem_zalloc(sizeof(*move));
@@ -329,14 +330,13 @@ static int come_near(struct replica_entry *e, struct move *move, int64_t flushed
     return bytes < 0 ? (int)bytes : sync_copy(move);
 }
 
-/* Whether the copy has everything that counts, and no other work is going on with the log. */
+/* Whether the copy has everything that counts. */
 static bool may_swap(const struct replica_entry *e, const struct move *move) HOLDS(e->base.lock)
 {
     const struct log *log = e->base.partition->log;
     const struct log *copy = move->copy->log;
     return e->state == REPLICA_ONLINE && !log_is_failed(log) && !log_is_failed(copy) &&
-           !log_is_compacting(log) && e->wanted_dir == move->dir &&
-           log_end_offset(copy) == log_end_offset(log) &&
+           e->wanted_dir == move->dir && log_end_offset(copy) == log_end_offset(log) &&
            log_start_offset(copy) == log_start_offset(log) &&
            log_stored_start_offset(copy) >= log_stored_start_offset(log) &&
            log_flushed_end_offset(copy) >= log_flushed_end_offset(log);
@@ -462,9 +462,10 @@ static bool change_places(struct replica_entry *e, struct move *move)
 /* What the replica's lock guards, read at the start of its turn. */
 struct turn {
     int wanted_dir;
-    bool online;
+    bool readable; /* it is online, and its last round of compaction has ended */
+    bool compacted;
     struct partition_config config;
-    int64_t cleaned_offset, bytes;
+    int64_t bytes;
 };
 
 static struct turn turn_of(struct replica_entry *e)
@@ -479,10 +480,10 @@ static struct turn turn_of(struct replica_entry *e)
         e->wanted_dir = -1;
     }
     turn.wanted_dir = state_is_removed(e->state) ? -1 : e->wanted_dir;
-    turn.online = p != NULL && p->role != PARTITION_NONE;
+    turn.readable = p != NULL && p->role != PARTITION_NONE && !log_is_compacting(p->log);
     if (p != NULL) {
         turn.config = p->config;
-        turn.cleaned_offset = log_cleaned_offset(p->log);
+        turn.compacted = p->config.log.compact_enabled || log_cleaned_offset(p->log) > 0;
         turn.bytes = log_size_bytes(p->log);
     }
     mutex_unlock(&e->base.lock);
@@ -604,24 +605,22 @@ static enum progress turn(struct mover *m, struct replica_entry *e, const struct
     if (t.wanted_dir < 0)
         return PROGRESS_NONE;
     /* The copy of an offline replica may have the only records that are left. */
-    if (!t.online || clock_monotonic_ms() < e->room_look_ms)
+    if (!t.readable || clock_monotonic_ms() < e->room_look_ms)
         return PROGRESS_AWAITED;
     if (!has_room(e, &t, round->lacking_bytes[t.wanted_dir]))
         return await_room(e, t.wanted_dir);
     e->room_look_ms = 0;
-    struct move *move = e->move;
-    if (move == NULL) {
-        move = move_begin(e, t.wanted_dir, &t.config, t.cleaned_offset);
-        if (!move_set(e, move, t.wanted_dir)) {
-            copy_delete(e, move, t.wanted_dir);
-            return PROGRESS_NONE;
-        }
+    if (e->move != NULL)
+        return e->move->retry_ms <= clock_monotonic_ms() ? copy_on(m, e, e->move)
+                                                         : PROGRESS_AWAITED;
+    struct move *move = move_begin(e, t.wanted_dir, &t.config, t.compacted);
+    if (!move_set(e, move, t.wanted_dir)) {
+        copy_delete(e, move, t.wanted_dir);
+        return PROGRESS_NONE;
     }
-    if (move == NULL) {
+    if (move == NULL)
         give_up(e, t.wanted_dir);
-        return PROGRESS_MADE; /* the next turn deletes what there is of the copy */
-    }
-    return move->retry_ms <= clock_monotonic_ms() ? copy_on(m, e, move) : PROGRESS_AWAITED;
+    return PROGRESS_MADE; /* the next turn fills the copy, or deletes what there is of it */
 }
 
 /* --- All replicas --- */

@@ -11,8 +11,11 @@
  * chooses between the two).
  *
  * One thread does this, and sleeps while nothing moves. It copies a little of each replica in turn.
- * A replica is not compacted while it moves. If it is removed meanwhile, the folder of its copy is
- * renamed and deleted as well. A copy begins when it fits, and is deleted if the disk becomes full.
+ * If the replica is removed meanwhile, the folder of its copy is renamed and deleted as well. A
+ * copy begins when it fits, and is deleted if the disk becomes full.
+ *
+ * Compaction could remove a tombstone that the copy does not have yet, which would then keep the
+ * deleted record. So no round begins while there is a copy, and none runs while the log is read.
  */
 #pragma once
 
