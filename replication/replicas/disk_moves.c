@@ -36,6 +36,7 @@ struct move {
     struct partition *copy; /* mover's thread only */
     struct buffer piece;    /* mover's thread only */
     int64_t started_ms;     /* constant */
+    uint64_t cuts;          /* constant: the replica's, before the copy began */
     int64_t retry_ms;       /* mover's thread only: no new try before this time */
     int64_t behind;         /* mover's thread only: bytes that it lacked at the last look */
     int64_t size;           /* guarded by the replica's lock, like end_offset */
@@ -69,7 +70,7 @@ struct round {
 enum progress {
     PROGRESS_NONE,    /* nothing, because it does not move */
     PROGRESS_MADE,    /* another turn */
-    PROGRESS_AWAITED, /* a pause, because copying failed or the copy has no room */
+    PROGRESS_AWAITED, /* a pause, because the copy has just begun, failed or has no room */
 };
 
 /* --- Requested moves --- */
@@ -173,8 +174,20 @@ int moves_retire(struct replica_entry *e)
 
 /* --- The copy --- */
 
+static bool is_compacted(const struct partition *p)
+{
+    return p->config.log.compact_enabled || log_cleaned_offset(p->log) > 0;
+}
+
+/* After a cut, the log may get the same offsets again, but without some records and their
+ * tombstones. Leader epochs do not show that. */
+static bool is_outdated(const struct replica_entry *e, const struct move *move) HOLDS(e->base.lock)
+{
+    return move->cuts != e->cuts && is_compacted(e->base.partition);
+}
+
 static struct move *move_begin(struct replica_entry *e, int dir,
-                               const struct partition_config *config, bool compacted)
+                               const struct partition_config *config, bool compacted, uint64_t cuts)
 {
     struct replicas *rs = e->owner;
     const struct fs *fs = rs->dirs[dir].fs;
@@ -193,6 +206,7 @@ static struct move *move_begin(struct replica_entry *e, int dir,
         return NULL;
     struct move *move = mem_zalloc(sizeof(*move));
     move->dir = dir;
+    move->cuts = cuts;
     move->started_ms = clock_monotonic_ms();
     move->copy = partition_new(COPIES_OWNER, e->base.topic, e->base.topic_id, e->base.index, config,
                                log, log_start_offset(log));
@@ -336,7 +350,8 @@ static bool may_swap(const struct replica_entry *e, const struct move *move) HOL
     const struct log *log = e->base.partition->log;
     const struct log *copy = move->copy->log;
     return e->state == REPLICA_ONLINE && !log_is_failed(log) && !log_is_failed(copy) &&
-           e->wanted_dir == move->dir && log_end_offset(copy) == log_end_offset(log) &&
+           !is_outdated(e, move) && e->wanted_dir == move->dir &&
+           log_end_offset(copy) == log_end_offset(log) &&
            log_start_offset(copy) == log_start_offset(log) &&
            log_stored_start_offset(copy) >= log_stored_start_offset(log) &&
            log_flushed_end_offset(copy) >= log_flushed_end_offset(log);
@@ -463,7 +478,8 @@ static bool change_places(struct replica_entry *e, struct move *move)
 struct turn {
     int wanted_dir;
     bool readable; /* it is online, and its last round of compaction has ended */
-    bool compacted;
+    bool compacted, outdated;
+    uint64_t cuts;
     struct partition_config config;
     int64_t bytes;
 };
@@ -483,7 +499,9 @@ static struct turn turn_of(struct replica_entry *e)
     turn.readable = p != NULL && p->role != PARTITION_NONE && !log_is_compacting(p->log);
     if (p != NULL) {
         turn.config = p->config;
-        turn.compacted = p->config.log.compact_enabled || log_cleaned_offset(p->log) > 0;
+        turn.compacted = is_compacted(p);
+        turn.outdated = e->move != NULL && is_outdated(e, e->move);
+        turn.cuts = e->cuts;
         turn.bytes = log_size_bytes(p->log);
     }
     mutex_unlock(&e->base.lock);
@@ -600,7 +618,7 @@ static bool has_room(const struct replica_entry *e, const struct turn *t, int64_
 static enum progress turn(struct mover *m, struct replica_entry *e, const struct round *round)
 {
     struct turn t = turn_of(e);
-    if (e->copy_dir >= 0 && e->copy_dir != t.wanted_dir)
+    if (t.outdated || (e->copy_dir >= 0 && e->copy_dir != t.wanted_dir))
         copy_delete(e, e->move, e->copy_dir);
     if (t.wanted_dir < 0)
         return PROGRESS_NONE;
@@ -613,14 +631,14 @@ static enum progress turn(struct mover *m, struct replica_entry *e, const struct
     if (e->move != NULL)
         return e->move->retry_ms <= clock_monotonic_ms() ? copy_on(m, e, e->move)
                                                          : PROGRESS_AWAITED;
-    struct move *move = move_begin(e, t.wanted_dir, &t.config, t.compacted);
+    struct move *move = move_begin(e, t.wanted_dir, &t.config, t.compacted, t.cuts);
     if (!move_set(e, move, t.wanted_dir)) {
         copy_delete(e, move, t.wanted_dir);
         return PROGRESS_NONE;
     }
     if (move == NULL)
         give_up(e, t.wanted_dir);
-    return PROGRESS_MADE; /* the next turn fills the copy, or deletes what there is of it */
+    return PROGRESS_AWAITED; /* the next turn fills the copy, or deletes what there is of it */
 }
 
 /* --- All replicas --- */

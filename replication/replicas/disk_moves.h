@@ -16,6 +16,7 @@
  *
  * Compaction could remove a tombstone that the copy does not have yet, which would then keep the
  * deleted record. So no round begins while there is a copy, and none runs while the log is read.
+ * The leader compacts too, so the copy of a compacted log begins anew after a cut or a restart.
  */
 #pragma once
 

@@ -212,6 +212,40 @@ REPLICAS_TEST(the_copy_is_cut_where_the_log_was)
     empty_folders();
 }
 
+/* The log is emptied and fetched anew, from a leader that has compacted it. Its offsets and epochs
+ * are as before, so the copy would keep records whose tombstones are gone. */
+REPLICAS_TEST(the_copy_of_a_compacted_log_begins_anew_with_it)
+{
+    struct replicas *rs = start_on_two();
+    struct partition_config config = config_alone();
+    config.log.compact_enabled = true;
+    struct replica *r = lead_alone(rs, 0, &config);
+    for (int i = 0; i < 20; i++)
+        produce_durably(rs, r);
+    int syncs = gate_count(&gate.syncs), to = 1 - replica_dir(r);
+    gate_set(true);
+    assert_int_equal(replicas_move(rs, topic_t, 0, to), ERR_NONE);
+    gate_await(&gate.syncs, syncs + 1);
+    mutex_lock(&r->lock);
+    gate_set(false);
+    struct log *log = partition_log(r->partition);
+    truncate_replica(r, 0);
+    waiters_cut(ENTRY(r), 0);
+    for (int i = 0; i < 30; i++)
+        append(log, 1, 1);
+    int64_t bytes = log_size_bytes(log);
+    mutex_unlock(&r->lock);
+    await_rest(r);
+    assert_int_equal(replica_dir(r), to);
+    mutex_lock(&r->lock);
+    int64_t moved_bytes = log_size_bytes(partition_log(r->partition));
+    mutex_unlock(&r->lock);
+    replica_unref(r);
+    replicas_close(rs);
+    empty_folders();
+    assert_int_equal(moved_bytes, bytes);
+}
+
 REPLICAS_TEST(one_that_is_called_back_stays)
 {
     struct replicas *rs = start_on_two();
