@@ -8,7 +8,7 @@
  *
  * It may also be the last broker that runs, and then consumers need it. Java's just connect again.
  * A connection of any other client stays once it has got records. kcat ends when it has lost every
- * broker, so its connections always stay.
+ * broker, so this rule spares it.
  *
  * Millrace's commands may be meant for just this node. They stay, and Metadata tells them.
  */
