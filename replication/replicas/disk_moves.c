@@ -11,6 +11,7 @@
 #include "proto/base/rng.h"
 #include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_owner.h"
+#include "replication/log/log_parts.h"
 #include "replication/log/log_purges.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/replicas/folder_health.h"
@@ -31,12 +32,17 @@
 /* The free space does not show a quota, so the next copy may fill the disk too. */
 #define OVERFLOWED_MS 60000
 
+/* While this stays the same, no offset of a replica gets other records. */
+struct history {
+    int64_t openings, truncations;
+};
+
 struct move {
     int dir;                /* constant */
     struct partition *copy; /* mover's thread only */
     struct buffer piece;    /* mover's thread only */
     int64_t started_ms;     /* constant */
-    uint64_t cuts;          /* constant: the replica's, before the copy began */
+    struct history history; /* constant: the replica's, before the copy began */
     int64_t retry_ms;       /* mover's thread only: no new try before this time */
     int64_t behind;         /* mover's thread only: bytes that it lacked at the last look */
     int64_t size;           /* guarded by the replica's lock, like end_offset */
@@ -179,15 +185,23 @@ static bool is_compacted(const struct partition *p)
     return p->config.log.compact_enabled || log_cleaned_offset(p->log) > 0;
 }
 
+static struct history history_of(const struct replica_entry *e) HOLDS(e->base.lock)
+{
+    return (struct history){e->openings, log_truncations(e->base.partition->log)};
+}
+
 /* After a cut, the log may get the same offsets again, but without some records and their
  * tombstones. Leader epochs do not show that. */
 static bool is_outdated(const struct replica_entry *e, const struct move *move) HOLDS(e->base.lock)
 {
-    return move->cuts != e->cuts && is_compacted(e->base.partition);
+    struct history now = history_of(e);
+    return is_compacted(e->base.partition) &&
+           (now.openings != move->history.openings || now.truncations != move->history.truncations);
 }
 
 static struct move *move_begin(struct replica_entry *e, int dir,
-                               const struct partition_config *config, bool compacted, uint64_t cuts)
+                               const struct partition_config *config, bool compacted,
+                               struct history history)
 {
     struct replicas *rs = e->owner;
     const struct fs *fs = rs->dirs[dir].fs;
@@ -206,7 +220,7 @@ static struct move *move_begin(struct replica_entry *e, int dir,
         return NULL;
     struct move *move = mem_zalloc(sizeof(*move));
     move->dir = dir;
-    move->cuts = cuts;
+    move->history = history;
     move->started_ms = clock_monotonic_ms();
     move->copy = partition_new(COPIES_OWNER, e->base.topic, e->base.topic_id, e->base.index, config,
                                log, log_start_offset(log));
@@ -479,7 +493,7 @@ struct turn {
     int wanted_dir;
     bool readable; /* it is online, and its last round of compaction has ended */
     bool compacted, outdated;
-    uint64_t cuts;
+    struct history history;
     struct partition_config config;
     int64_t bytes;
 };
@@ -501,7 +515,7 @@ static struct turn turn_of(struct replica_entry *e)
         turn.config = p->config;
         turn.compacted = is_compacted(p);
         turn.outdated = e->move != NULL && is_outdated(e, e->move);
-        turn.cuts = e->cuts;
+        turn.history = history_of(e);
         turn.bytes = log_size_bytes(p->log);
     }
     mutex_unlock(&e->base.lock);
@@ -631,7 +645,7 @@ static enum progress turn(struct mover *m, struct replica_entry *e, const struct
     if (e->move != NULL)
         return e->move->retry_ms <= clock_monotonic_ms() ? copy_on(m, e, e->move)
                                                          : PROGRESS_AWAITED;
-    struct move *move = move_begin(e, t.wanted_dir, &t.config, t.compacted, t.cuts);
+    struct move *move = move_begin(e, t.wanted_dir, &t.config, t.compacted, t.history);
     if (!move_set(e, move, t.wanted_dir)) {
         copy_delete(e, move, t.wanted_dir);
         return PROGRESS_NONE;

@@ -138,6 +138,7 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
     (void)!log_store_lowered_start(log);
     struct partition_config kept = *config;
     kept.log.identified = false; /* a move opens another folder with these settings */
+    e->openings++;
     e->base.partition = partition_new(rs->options.node_id, e->base.topic, e->base.topic_id,
                                       e->base.index, &kept, log, said->high_watermark);
     /* After a clean stop, the metadata asks for a report only if this is an older copy. A marker

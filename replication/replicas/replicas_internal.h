@@ -89,6 +89,7 @@ struct replica_entry {
     /* The log folder that it has left, where its old folder still has its name; -1: none. */
     int former_dir;
     int64_t tier_loads; /* how many of its loads from the store have ended */
+    int64_t openings;   /* how often a log was opened for it */
     uint64_t cuts;      /* how often records at the log's end were removed */
     /* It is kept while the replica is offline, so that the next start knows how much was on
      * disk. */

@@ -230,7 +230,6 @@ REPLICAS_TEST(the_copy_of_a_compacted_log_begins_anew_with_it)
     gate_set(false);
     struct log *log = partition_log(r->partition);
     truncate_replica(r, 0);
-    waiters_cut(ENTRY(r), 0);
     for (int i = 0; i < 30; i++)
         append(log, 1, 1);
     int64_t bytes = log_size_bytes(log);
@@ -244,6 +243,30 @@ REPLICAS_TEST(the_copy_of_a_compacted_log_begins_anew_with_it)
     replicas_close(rs);
     empty_folders();
     assert_int_equal(moved_bytes, bytes);
+}
+
+/* A follower on a full disk tries its cut again and again. The move is its way out. */
+REPLICAS_TEST(a_cut_that_fails_does_not_hold_up_a_move)
+{
+    struct replicas *rs = start_on_two();
+    struct partition_config config = config_alone();
+    struct replica_copy copy;
+    config.log.compact_enabled = true;
+    struct replica *r = lead_alone(rs, 0, &config);
+    produce_durably(rs, r);
+    int to = 1 - replica_dir(r);
+    assert_int_equal(replicas_move(rs, topic_t, 0, to), ERR_NONE);
+    for (int ms = 0; moves(r, &copy) && ms < WAIT_S * 1000; ms++) {
+        mutex_lock(&r->lock);
+        waiters_cut(ENTRY(r), 1);
+        mutex_unlock(&r->lock);
+        usleep(1000);
+    }
+    int dir = replica_dir(r);
+    replica_unref(r);
+    replicas_close(rs);
+    empty_folders();
+    assert_int_equal(dir, to);
 }
 
 REPLICAS_TEST(one_that_is_called_back_stays)
