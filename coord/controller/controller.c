@@ -296,6 +296,19 @@ static bool incumbent_dead(const struct controller *c, const struct session *s,
     return !connected(s) && (b->fenced || same_endpoints(b, r));
 }
 
+/* A late tick means that this process was paused, not that the brokers were silent. Their hellos
+ * may still wait in our sockets. So the pause does not count. Any event may be the first one after
+ * it, so each that can fence a broker begins with this. */
+static void forgive_pause(struct controller *c, int64_t now_ms)
+{
+    int64_t gap = now_ms - c->ticked_ms;
+    if (gap <= c->options.session_timeout_ms / 3)
+        return;
+    c->ticked_ms = now_ms;
+    FOR_EACH (s, c->sessions.items, c->sessions.count)
+        s->heard_ms = MIN(s->heard_ms + gap, now_ms);
+}
+
 static void hear(struct session *s, const struct controller_hello *hello, int64_t now_ms)
 {
     s->connection = hello->connection;
@@ -392,6 +405,7 @@ void controller_hello(struct controller *c, const struct image *img, int64_t now
     *answer = (struct controller_answer){
         .error_code = ERR_NONE, .broker_epoch = -1, .fenced = true, .common_index = -1};
     CHECK(hello->connection != 0);
+    forgive_pause(c, now_ms);
     if (!slice_is_null(hello->cluster_id) && !slice_is_null(img->cluster_id) &&
         !slice_equal(hello->cluster_id, img->cluster_id)) {
         answer->error_code = ERR_INCONSISTENT_CLUSTER_ID;
@@ -442,6 +456,7 @@ void controller_connect_refused(struct controller *c, const struct image *img, i
      * now. */
     if (s == NULL || b == NULL || connected(s) || !uuid_equal(s->incarnation, b->incarnation))
         return;
+    forgive_pause(c, now_ms);
     if (!s->refused)
         s->silent_ms = now_ms - s->heard_ms;
     s->refused = true;
@@ -449,18 +464,6 @@ void controller_connect_refused(struct controller *c, const struct image *img, i
      * lost, the tick proposes it again. */
     s->heard_ms = now_ms - c->options.session_timeout_ms;
     (void)fence_dead(c, img, now_ms, fx);
-}
-
-/* A late tick means that this process was paused, not that the brokers were silent. Their hellos
- * may still wait in our sockets. So the pause does not count. */
-static void forgive_pause(struct controller *c, int64_t now_ms)
-{
-    int64_t gap = now_ms - c->ticked_ms;
-    c->ticked_ms = now_ms;
-    if (gap <= c->options.session_timeout_ms / 3)
-        return;
-    FOR_EACH (s, c->sessions.items, c->sessions.count)
-        s->heard_ms = MIN(s->heard_ms + gap, now_ms);
 }
 
 static void drop_forgotten(struct controller *c, const struct image *img, int64_t now_ms)
@@ -764,6 +767,7 @@ void controller_tick(struct controller *c, const struct image *img, int64_t now_
                      struct controller_effects *fx)
 {
     forgive_pause(c, now_ms);
+    c->ticked_ms = now_ms;
     FOR_EACH (b, img->brokers, img->brokers_count) {
         struct session *s = session_get(c, img, (*b)->node_id, now_ms);
         if (!(*b)->fenced || (*b)->starting)

@@ -261,6 +261,22 @@ TEST(its_own_pause_is_not_held_against_brokers)
     bench_deinit(&b);
 }
 
+TEST(its_pause_is_forgiven_if_a_hello_comes_before_the_next_tick)
+{
+    struct bench b;
+    struct image_endpoint endpoint;
+    bench_init(&b);
+    join(&b, 1, 1, 11);
+    join(&b, 2, 1, 12);
+    tick(&b, 200);
+    b.now_ms += 60000;
+    struct controller_hello h = hello_of(2, 1, 13, &endpoint);
+    lose(&b, 12);
+    assert_int_equal(say(&b, &h), ERR_NONE);
+    assert_false(fenced(&b, 1));
+    bench_deinit(&b);
+}
+
 TEST(a_broker_that_wants_to_leave_may_go_when_its_work_is_elsewhere)
 {
     struct bench b;
