@@ -53,8 +53,9 @@ static int refresh(struct live_dir *d, const struct fs *fs)
 }
 
 /* Damage in the last segment looks like the end of the log, and a lost segment like a gap that
- * Apache Kafka's compaction left. Millrace's own folders have no such gaps. */
-static bool lacks_records(const struct log_copy *c, const struct checkpointed *said,
+ * Apache Kafka's compaction left. Millrace's own folders have no such gaps. Checkpoints of an
+ * earlier log of the replica are forgotten, as the node does. */
+static bool lacks_records(const struct log_copy *c, struct checkpointed *said,
                           const struct log_copied *copied)
 {
     struct uuid id;
@@ -64,15 +65,26 @@ static bool lacks_records(const struct log_copy *c, const struct checkpointed *s
         return true;
     if (copied->gaps_end > (made_ms == 0 ? said->cleaned_offset : 0))
         return true;
-    bool same_log = said->first_offset == INT64_MAX || said->made_ms == made_ms;
-    return same_log && cut_to == INT64_MAX && copied->end_offset < said->recovery_point;
+    if (said->first_offset != INT64_MAX && said->made_ms != made_ms)
+        *said = (struct checkpointed){.first_offset = INT64_MAX};
+    return cut_to == INT64_MAX && copied->end_offset < said->recovery_point;
 }
 
-static int copy_checked(const struct log_copy *c, const struct checkpointed *said,
-                        struct log_copied *out)
+/* The node may cut the log, and end the note about that, at any time. So it is read twice. */
+static int lower_cleaned(const struct log_copy *c, struct checkpointed *said)
 {
-    int err = log_copy(c, out);
-    if (err != 0 || !lacks_records(c, said, out))
+    int64_t noted;
+    int err = log_read_number(c->fs, c->from, LOG_CLEANED_FILE, INT64_MAX, &noted);
+    said->cleaned_offset = MIN(said->cleaned_offset, noted);
+    return err;
+}
+
+static int copy_checked(const struct log_copy *c, struct checkpointed *said, struct log_copied *out)
+{
+    int err = lower_cleaned(c, said);
+    if (err == 0)
+        err = log_copy(c, out);
+    if (err != 0 || (lower_cleaned(c, said) == 0 && !lacks_records(c, said, out)))
         return err;
     err = partition_folder_remove(c->fs, c->to);
     out->write_failed = err != 0;
@@ -90,8 +102,8 @@ static int copy_whole(struct live_dir *d, struct slice topic, int32_t index,
         if (err != 0)
             return err;
         struct checkpointed said = checkpoints_of(&d->dir, topic, index, c->topic_id);
-        *cleaned_offset = said.cleaned_offset;
         err = copy_checked(&with_ends, &said, out);
+        *cleaned_offset = said.cleaned_offset;
         bool again = (err == -EAGAIN && ++changes < CHANGES_MAX) ||
                      (err == -EBADMSG && ++damages < DAMAGES_MAX);
         if (!again)

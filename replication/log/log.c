@@ -63,14 +63,11 @@ int64_t log_first_base_offset(const struct log *log)
     return log->segments.items[0]->base_offset;
 }
 
-int64_t log_cleaned_offset(const struct log *log)
-{
-    return log->cleaned_offset;
-}
-
 enum error_code log_restore(struct log *log, int64_t start_offset, int64_t cleaned_offset)
 {
-    log->cleaned_offset = MIN(cleaned_offset, log_end_offset(log));
+    int err = log_restore_cleaned(log, cleaned_offset);
+    if (err != 0)
+        return log_disk_error(log, "read cleaned offset", err);
     /* The checkpoint is written later than the log's own file, and may be from before a cut.
      * After a clean stop it is not, and the log's file may be an older one. */
     if (log->recovery.has_start)
@@ -157,7 +154,7 @@ bool log_is_interrupted(const struct log *log)
 
 bool log_has_truncation_note(const struct log *log)
 {
-    return log->truncation_noted;
+    return log->truncation_noted || log->cleaned_noted || log->cleaned_lowered;
 }
 
 bool log_met_full_disk(const struct log *log)

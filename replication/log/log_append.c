@@ -123,7 +123,7 @@ static int put_epochs(struct log *log)
     return err;
 }
 
-int log_store_lowered_start(struct log *log)
+static int store_lowered_start(struct log *log)
 {
     if (!log->start_lowered)
         return 0;
@@ -137,15 +137,21 @@ int log_store_lowered_start(struct log *log)
     return err;
 }
 
+int log_store_lowered(struct log *log)
+{
+    int err = store_lowered_start(log);
+    return err != 0 ? err : log_store_cleaned(log);
+}
+
 /* Writes whole batches at the end of the active segment. After an error the file is truncated to
  * its old size. */
 static enum error_code write_batches(struct log *log, const uint8_t *bytes, size_t size)
 {
     int cut_error = 0;
     int err = put_epochs(log);
-    if (err == 0 && log->start_lowered) { /* the earlier try has failed */
+    if (err == 0 && (log->start_lowered || log->cleaned_lowered)) { /* an earlier try has failed */
         waiting_allow_begin();
-        err = log_store_lowered_start(log);
+        err = log_store_lowered(log);
         waiting_allow_end();
     }
     if (err == 0)

@@ -134,6 +134,7 @@ void log_recovery_point_stored(struct log *log)
         return;
     log->checkpoint_bound = log->flushed_end_offset;
     forget_truncation(log);
+    log_cleaned_checkpointed(log);
 }
 
 static enum error_code end_start(struct log *log, const struct log_flush *flush)

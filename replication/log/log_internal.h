@@ -65,6 +65,8 @@ struct log {
     struct compaction *compaction; /* the running compaction; a truncation sets it to NULL */
     bool uncleanable;              /* compaction found damage, and is not tried again */
     int64_t cleaned_offset;        /* everything below it was compacted */
+    bool cleaned_lowered;          /* the files may have a higher one */
+    bool cleaned_noted;            /* LOG_CLEANED_FILE may exist */
     struct log_purges purges;      /* valid with knows_purges; log_purges() tells them */
     bool knows_purges;             /* LOG_PURGES_FILE has them */
     uint64_t swaps;                /* how often compaction has replaced segments */
@@ -171,3 +173,10 @@ static inline int64_t log_time_after(int64_t now_ms, int64_t delay_ms)
  * recovery point. Without the note, a start would take them for lost, and records that are appended
  * afterwards for flushed. 0 or -errno. */
 int log_note_truncation(struct log *log, int64_t offset) MUST_CHECK;
+
+/* --- log_cleaned.c; those with a result return 0 or -errno --- */
+
+void log_lower_cleaned(struct log *log, int64_t offset);
+int log_restore_cleaned(struct log *log, int64_t checkpointed) MUST_CHECK;
+int log_store_cleaned(struct log *log) MUST_CHECK; /* durably, if it was lowered */
+void log_cleaned_checkpointed(struct log *log);

@@ -38,11 +38,11 @@ enum error_code log_roll(struct log *log, int64_t base_offset, int64_t now_ms) M
 int log_sync_folder(const struct log *log) MUST_CHECK;
 /* Returns the recovery point for a checkpoint: everything below it is on disk. */
 int64_t log_tell_recovery_point(struct log *log);
-/* Notes that this checkpoint is on disk. No truncation before it needs a note any more. */
+/* Notes that these checkpoints are on disk. No truncation before them needs a note any more. */
 void log_recovery_point_stored(struct log *log);
-/* Replaces a stored start that is above the log's end. It is harmless until the log grows, so
- * only an append has to fail with this call. 0 or -errno. */
-int log_store_lowered_start(struct log *log) MUST_CHECK;
+/* Corrects a stored start or cleaned offset that is above the log's end. It is harmless until the
+ * log grows, so only an append has to fail with this call. 0 or -errno. */
+int log_store_lowered(struct log *log) MUST_CHECK;
 /* Begins a new life of the log: other threads that are storing an old log start do not finish it.
  * The lock is held. */
 void log_begin_life(struct log *log);

@@ -118,7 +118,7 @@ enum error_code log_truncate(struct log *log, int64_t offset, int64_t now_ms)
         log_cutting_end(log);
         log_note_flushed(log, log_end_offset(log));
         lower_start(log);
-        log->cleaned_offset = MIN(log->cleaned_offset, log_end_offset(log));
+        log_lower_cleaned(log, log_end_offset(log));
         err = log_rebuild_producers(log, INT64_MAX, now_ms);
         if (err != 0)
             return log_half_done(log, "rebuild producer state", err);
@@ -168,7 +168,7 @@ enum error_code log_truncate_fully(struct log *log, int64_t offset)
     log_begin_life(log);
     log->start_offset = log->flushed_end_offset = offset;
     log->start_behind = log->start_lowered = false;
-    log->cleaned_offset = 0;
+    log_lower_cleaned(log, 0);
     if (err == 0)
         err = log_store_start(log, offset, log->lives);
     if (err == 0)

@@ -352,7 +352,7 @@ static bool file_write(struct replicas *rs, struct log_dir *dir, enum checkpoint
     return rc == 0;
 }
 
-/* Ends the notes about truncations, once the new recovery points are on disk. */
+/* Ends the notes about truncations, once the new checkpoints are on disk. */
 static void notes_end(struct collected *c, bool stored)
 {
     FOR_EACH (entry, c->truncated.items, (ptrdiff_t)c->truncated.count) {
@@ -377,11 +377,10 @@ bool checkpoints_write_in(struct log_dir *dir)
     FOR_EACH (e, dir->left_alone.items, (ptrdiff_t)dir->left_alone.count)
         collect(&c, *e); /* no other thread knows it */
     dir->checkpoints_error = 0;
-    bool all =
-        file_write(rs, dir, CHECKPOINT_RECOVERY_POINTS, &c.lines[CHECKPOINT_RECOVERY_POINTS]);
-    notes_end(&c, all);
-    for (int file = CHECKPOINT_HIGH_WATERMARKS; file < CHECKPOINT_IDS; file++)
+    bool all = true;
+    for (int file = CHECKPOINT_RECOVERY_POINTS; file < CHECKPOINT_IDS; file++)
         all = file_write(rs, dir, file, &c.lines[file]) && all;
+    notes_end(&c, all);
     /* The ids are written last, so that a new id is there only if the other files were written
          * for its log. */
     all = all && file_write(rs, dir, CHECKPOINT_IDS, &c.lines[CHECKPOINT_IDS]);

@@ -135,7 +135,7 @@ static enum error_code open_log(struct replica_entry *e, const struct partition_
         log_close(log);
         return err;
     }
-    (void)!log_store_lowered_start(log);
+    (void)!log_store_lowered(log);
     struct partition_config kept = *config;
     kept.log.identified = false; /* a move opens another folder with these settings */
     e->openings++;

@@ -97,7 +97,7 @@ void loan_end(struct replica_entry *e)
 {
     struct loan *loan = &e->loan;
     if (loan->has_hidden && e->base.partition != NULL)
-        (void)!log_store_lowered_start(partition_log(e->base.partition));
+        (void)!log_store_lowered(partition_log(e->base.partition));
     waiting_set_hook(NULL);
     loan->kind = LOAN_NONE;
     free(loan->view);

@@ -12,6 +12,8 @@
 /* The log was copied from a compacted one. Without this file, a gap before the last batch is taken
  * for damage to its offset. */
 #define LOG_GAPS_FILE "compacted-copy"
+/* Nothing from this offset on is compacted, whatever the log folder's checkpoint says. */
+#define LOG_CLEANED_FILE "compacted-to"
 /* The batches' epochs do not ascend, for example because the folder is from another cluster. So
  * they are not compared with LOG_EPOCHS_FILE. */
 #define LOG_MIXED_EPOCHS_FILE "mixed-epochs"

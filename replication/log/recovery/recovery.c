@@ -91,6 +91,7 @@ static int take_file(void *arg, const char *name)
     if (strcmp(name, LOG_MIXED_EPOCHS_FILE) == 0)
         log->has_mixed_epochs = log->epochs_unsure = true;
     log->has_gaps |= strcmp(name, LOG_GAPS_FILE) == 0;
+    log->cleaned_noted |= strcmp(name, LOG_CLEANED_FILE) == 0;
     log->has_loss |= strcmp(name, LOG_LOSS_FILE) == 0;
     if (log_parse_name(name, SUMMARY_SUFFIX, &offset)) { /* it is listed after its log file */
         if (log->segments.count == 0 || log_active(log)->base_offset != offset)

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "coord/image/level.h"
+#include "replication/log/log_owner.h"
 #include "tests/sim/partition/world.h"
 
 #define END_MS (START_MS + 300000)
@@ -232,8 +233,11 @@ static void node_step(struct node *node)
     bool checkpoints = w->now_ms % 2000 == 0;
     if (checkpoints || node->p->high_watermark < node->high_watermark)
         node->high_watermark = node->p->high_watermark;
-    if (checkpoints || log_cleaned_offset(node->p->log) < node->cleaned_offset)
+    if (checkpoints) {
+        (void)log_tell_recovery_point(node->p->log);
         node->cleaned_offset = log_cleaned_offset(node->p->log);
+        log_recovery_point_stored(node->p->log);
+    }
     partition_tick(node->p, w->now_ms, &fx);
     node_react(node, &fx);
     check_step(node);

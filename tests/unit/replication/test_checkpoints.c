@@ -1,6 +1,8 @@
 #include <sys/stat.h>
 
 #include "replicas_fixture.h"
+#include "replication/copy/live_dir.h"
+#include "replication/log/files/partition_metadata.h"
 #include "replication/replicas/reads/reads.h"
 
 static void checkpoint_text(const char *name, char out[4096])
@@ -311,6 +313,69 @@ REPLICAS_TEST(what_was_written_after_a_truncation_is_missed_as_well)
     rs = replicas_start();
     r = replicas_find(rs, topic_t, 0);
     assert_int_equal(end_of(r), -1); /* it is offline */
+    replica_unref(r);
+    replicas_close(rs);
+}
+
+static int rename_unless_cleaned_offsets(void *arg, const char *from, const char *to)
+{
+    return strstr(to, "cleaner-offset") != NULL ? -ENOSPC : fs_real.rename(arg, from, to);
+}
+
+static int64_t cleaned_offset_of_backup(void)
+{
+    char from[600], to[600];
+    struct log_copied copied;
+    int64_t cleaned_offset;
+    snprintf(from, sizeof(from), "%s/t-0", test_folder);
+    snprintf(to, sizeof(to), "%s/copy", test_folder);
+    struct log_copy copy = {.fs = &fs_real, .from = from, .to = to, .topic_id = topic_t};
+    struct live_dir *d = live_dir_new(test_folder);
+    assert_int_equal(live_dir_copy(d, SLICE("t"), 0, &copy, &copied, &cleaned_offset), 0);
+    live_dir_free(d);
+    assert_int_equal(partition_folder_remove(&fs_real, to), 0);
+    return cleaned_offset;
+}
+
+static void stop_compacted_to_six(void)
+{
+    char path[600];
+    struct replicas *rs = replicas_start();
+    fill(rs);
+    replicas_close(rs);
+    snprintf(path, sizeof(path), "%s/cleaner-offset-checkpoint", test_folder);
+    assert_int_equal(fs_write_text(&fs_real, path, "0\n1\nt 0 6\n"), 0);
+    assert_int_equal(cleaned_offset_of_backup(), 6);
+}
+
+REPLICAS_TEST(a_cleaned_offset_of_an_earlier_log_counts_for_no_backup)
+{
+    char path[600];
+    stop_compacted_to_six();
+    snprintf(path, sizeof(path), "%s/t-0", test_folder);
+    assert_int_equal(partition_metadata_replace(&fs_real, path, topic_t, 1), 0);
+    assert_int_equal(cleaned_offset_of_backup(), 0);
+}
+
+REPLICAS_TEST(a_cleaned_offset_from_before_a_truncation_counts_for_no_start_and_no_backup)
+{
+    stop_compacted_to_six();
+    gate.fs.rename = rename_unless_cleaned_offsets;
+    struct replicas *rs = replicas_start();
+    struct replica *r = lead(rs, 2);
+    mutex_lock(&r->lock);
+    truncate_replica(r, 3);
+    mutex_unlock(&r->lock);
+    for (int i = 0; i < 4; i++)
+        produce(rs, r);
+    replica_unref(r);
+    replicas_close(rs);
+    assert_int_equal(cleaned_offset_of_backup(), 3);
+    rs = replicas_start();
+    r = replicas_find(rs, topic_t, 0);
+    mutex_lock(&r->lock);
+    assert_int_equal(log_cleaned_offset(partition_log(r->partition)), 3);
+    mutex_unlock(&r->lock);
     replica_unref(r);
     replicas_close(rs);
 }

@@ -83,6 +83,75 @@ static void assert_new_records_stay(struct log *log, int64_t checkpointed)
     log_close(log);
 }
 
+/* The log grows beyond the cleaned offset of the checkpoint, which is 5, and the power fails. */
+static void assert_cleaned_after_power_cut(struct log *log, int64_t cleaned_offset)
+{
+    struct log_config config = log->config;
+    append(log, 10, 1);
+    assert_int_equal(flush(log), ERR_NONE);
+    log_close(log);
+    power_cut();
+    log = reopen(&config, false, 5);
+    assert_int_equal(log_restore(log, 0, 5), ERR_NONE);
+    assert_int_equal(log_cleaned_offset(log), cleaned_offset);
+    log_close(log);
+}
+
+static struct log *five_compacted_records(void)
+{
+    struct log_config config = log_config_default();
+    struct log *log = five_records(&config);
+    assert_int_equal(log_restore(log, 0, 5), ERR_NONE);
+    return log;
+}
+
+/* Otherwise compaction would purge their tombstones, and keep the values that these delete. */
+LOG_TEST(records_after_a_truncation_do_not_count_as_compacted)
+{
+    struct log *log = five_compacted_records();
+    assert_int_equal(log_truncate(log, 2, 0), ERR_NONE);
+    assert_cleaned_after_power_cut(log, 2);
+}
+
+LOG_TEST(records_after_a_new_start_do_not_count_as_compacted)
+{
+    struct log *log = five_compacted_records();
+    assert_int_equal(log_truncate_fully(log, 1), ERR_NONE);
+    assert_cleaned_after_power_cut(log, 0);
+}
+
+LOG_TEST(records_after_a_truncation_and_a_crash_do_not_count_as_compacted)
+{
+    struct log *log = five_compacted_records();
+    struct log_config config = log->config;
+    assert_int_equal(log_truncate(log, 2, 0), ERR_NONE);
+    log_close(log);
+    power_cut();
+    log = reopen(&config, false, 5);
+    assert_int_equal(log_restore(log, 0, 5), ERR_NONE);
+    assert_cleaned_after_power_cut(log, 2);
+}
+
+LOG_TEST(a_checkpoint_from_before_a_truncation_does_not_end_its_cleaned_offset)
+{
+    struct log *log = five_compacted_records();
+    assert_int_equal(log_tell_recovery_point(log), 5);
+    assert_int_equal(log_truncate(log, 2, 0), ERR_NONE);
+    log_recovery_point_stored(log);
+    assert_cleaned_after_power_cut(log, 2);
+}
+
+LOG_TEST(a_checkpoint_from_after_a_truncation_counts_again)
+{
+    struct log *log = five_compacted_records();
+    assert_int_equal(log_truncate(log, 2, 0), ERR_NONE);
+    append(log, 1, 1);
+    assert_int_equal(log_tell_recovery_point(log), 2);
+    log_recovery_point_stored(log);
+    assert_false(log_has_truncation_note(log));
+    assert_cleaned_after_power_cut(log, 5);
+}
+
 LOG_TEST(a_start_above_the_end_hides_no_new_record_even_after_a_full_disk)
 {
     struct log_config config = log_config_default();
