@@ -237,7 +237,11 @@ static void clocks_compare(struct doctor *d, struct broker_clock *clocks, size_t
             node->id, (long long)apart_ms / 1000,
             theirs_ms > clock_wall_ms() ? "later" : "earlier");
     }
-    if (*count > 0 && *count == d->cluster->nodes.count && !apart)
+    size_t unread = d->cluster->nodes.count - *count;
+    if (unread > 0)
+        doctor_tell(d, FINDING_NOTE, "clock", NULL, "the clock of %zu broker%s was not checked",
+                    unread, unread == 1 ? "" : "s");
+    else if (*count > 0 && !apart)
         doctor_tell(d, FINDING_GOOD, "clock", NULL, "the clocks agree");
 }
 

@@ -163,3 +163,4 @@ def test_doctor_draws_no_conclusion_from_the_clocks_that_it_could_not_read(make_
                           stdout=subprocess.PIPE, check=False).stdout
     assert ("the time on broker 1" in said) == (ahead_s != 0)
     assert f"the clock of broker {right}" not in said and "the clocks agree" not in said
+    assert "the clock of 3 brokers was not checked" in said
