@@ -294,6 +294,10 @@ int run_move_start(struct cluster *c, const struct args *a)
     if (rate > 0 && plan_names_folders(&plan))
         say(STATUS_DONE, "--throttle has no effect on moves between the disks of a broker. Set "
                          "replica.alter.log.dirs.io.max.bytes.per.second for those");
+    if (arg(a, "wait") != NULL && plan_names_folders(&plan))
+        say(STATUS_DONE,
+            "--wait does not wait for moves between the disks of a broker. Such a move "
+            "has ended when the old log folder no longer has the replica");
     plan_print(c, &plan);
     if (arg(a, "dry-run") != NULL)
         return STATUS_DONE;

@@ -42,9 +42,10 @@ def test_a_plan_that_does_not_fit_gets_a_warning(cluster):
     warned = move(cluster, "--dry-run")
     assert warned.returncode == 0 and "until there is room" in warned.stderr
     leave_room(cluster, 12 * MIB)
-    started = move(cluster, "--throttle", 1000)
+    started = move(cluster, "--throttle", 1000, "--wait")
     assert started.returncode == 0 and str(cluster.data(1, 1)) in started.stdout
     assert "--throttle has no effect on moves between the disks" in started.stderr
+    assert "--wait does not wait for moves between the disks" in started.stderr
     assert "room" not in started.stderr
     until((cluster.data(1, 1) / "orders-0").exists)
 
