@@ -20,6 +20,7 @@ struct live_dir {
     struct log_dir dir; /* only its path and its checkpoints */
     struct journal_ends *ends;
     int64_t expires_ms; /* when the checkpoints are read again */
+    int64_t cleaned_ms; /* or earlier, if that of the cleaned offsets is no longer of this time */
 };
 
 struct live_dir *live_dir_new(const char *path)
@@ -44,8 +45,10 @@ int live_dir_read_journal(struct live_dir *d, const struct fs *fs)
 
 static int refresh(struct live_dir *d, const struct fs *fs)
 {
-    if (clock_monotonic_ms() < d->expires_ms)
+    int64_t cleaned_ms = checkpoint_written_ms(fs, &d->dir, CHECKPOINT_CLEANED_OFFSETS);
+    if (clock_monotonic_ms() < d->expires_ms && cleaned_ms == d->cleaned_ms)
         return 0;
+    d->cleaned_ms = cleaned_ms;
     checkpoints_forget(&d->dir);
     int err = checkpoints_peek(fs, &d->dir);
     d->expires_ms = err == 0 ? clock_monotonic_ms() + CHECKPOINTS_AGE_MS_MAX : 0;
@@ -70,21 +73,20 @@ static bool lacks_records(const struct log_copy *c, struct checkpointed *said,
     return cut_to == INT64_MAX && copied->end_offset < said->recovery_point;
 }
 
-/* The node may cut the log, and end the note about that, at any time. So it is read twice. */
-static int lower_cleaned(const struct log_copy *c, struct checkpointed *said)
+/* The node may cut the log at any time, and removes this note once its checkpoint is right. So the
+ * note is read before the checkpoint, and again after the copy. */
+static int lower_cleaned(const struct log_copy *c, int64_t *cleaned_offset)
 {
     int64_t noted;
     int err = log_read_number(c->fs, c->from, LOG_CLEANED_FILE, INT64_MAX, &noted);
-    said->cleaned_offset = MIN(said->cleaned_offset, noted);
+    *cleaned_offset = MIN(*cleaned_offset, noted);
     return err;
 }
 
 static int copy_checked(const struct log_copy *c, struct checkpointed *said, struct log_copied *out)
 {
-    int err = lower_cleaned(c, said);
-    if (err == 0)
-        err = log_copy(c, out);
-    if (err != 0 || (lower_cleaned(c, said) == 0 && !lacks_records(c, said, out)))
+    int err = log_copy(c, out);
+    if (err != 0 || (!lacks_records(c, said, out) && lower_cleaned(c, &said->cleaned_offset) == 0))
         return err;
     err = partition_folder_remove(c->fs, c->to);
     out->write_failed = err != 0;
@@ -98,12 +100,15 @@ static int copy_whole(struct live_dir *d, struct slice topic, int32_t index,
     with_ends.ends = d->ends;
     *out = (struct log_copied){0};
     for (int changes = 0, damages = 0;;) {
-        int err = refresh(d, c->fs);
+        *cleaned_offset = INT64_MAX;
+        int err = lower_cleaned(c, cleaned_offset);
+        if (err == 0)
+            err = refresh(d, c->fs);
         if (err != 0)
             return err;
         struct checkpointed said = checkpoints_of(&d->dir, topic, index, c->topic_id);
         err = copy_checked(&with_ends, &said, out);
-        *cleaned_offset = said.cleaned_offset;
+        *cleaned_offset = MIN(*cleaned_offset, said.cleaned_offset);
         bool again = (err == -EAGAIN && ++changes < CHANGES_MAX) ||
                      (err == -EBADMSG && ++damages < DAMAGES_MAX);
         if (!again)

@@ -154,7 +154,7 @@ bool log_is_interrupted(const struct log *log)
 
 bool log_has_truncation_note(const struct log *log)
 {
-    return log->truncation_noted || log->cleaned_noted || log->cleaned_lowered;
+    return log->truncation_noted || log->cleaned_noted || log->cleaned_before > 0;
 }
 
 bool log_met_full_disk(const struct log *log)

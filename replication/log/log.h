@@ -143,6 +143,7 @@ int64_t log_stored_start_offset(const struct log *log); /* the log start after a
 int64_t log_first_base_offset(const struct log *log);
 /* Everything below this offset was compacted. 0: nothing was. */
 int64_t log_cleaned_offset(const struct log *log);
+bool log_is_compacted(const struct log *log); /* its settings say so, or it has been before */
 int64_t log_end_offset(const struct log *log);
 int64_t log_flushed_end_offset(const struct log *log); /* everything below it is on disk */
 int64_t log_size_bytes(const struct log *log);

@@ -14,12 +14,22 @@ int64_t log_cleaned_offset(const struct log *log)
     return log->cleaned_offset;
 }
 
+int64_t log_stored_cleaned_offset(const struct log *log)
+{
+    return MAX(log->cleaned_offset, log->cleaned_before);
+}
+
+bool log_is_compacted(const struct log *log)
+{
+    return log->config.compact_enabled || log->cleaned_offset > 0;
+}
+
 void log_lower_cleaned(struct log *log, int64_t offset)
 {
     if (offset >= log->cleaned_offset)
         return;
+    log->cleaned_before = log_stored_cleaned_offset(log);
     log->cleaned_offset = offset;
-    log->cleaned_lowered = true;
     log->truncation_told = false;
 }
 
@@ -36,18 +46,19 @@ int log_restore_cleaned(struct log *log, int64_t checkpointed)
 
 int log_store_cleaned(struct log *log)
 {
-    if (!log->cleaned_lowered)
+    if (log->cleaned_before == 0)
         return 0;
     log->cleaned_noted = true; /* a write that fails may leave the file, too */
     int err = log_write_number(log->fs, log->dir, LOG_CLEANED_FILE, log->cleaned_offset);
-    log->cleaned_lowered = err != 0;
+    if (err == 0)
+        log->cleaned_before = 0;
     return err;
 }
 
 void log_cleaned_checkpointed(struct log *log)
 {
     char path[FS_PATH_MAX];
-    log->cleaned_lowered = false;
+    log->cleaned_before = 0;
     if (!log->cleaned_noted)
         return;
     log_path(log, LOG_CLEANED_FILE, path);

@@ -65,7 +65,7 @@ struct log {
     struct compaction *compaction; /* the running compaction; a truncation sets it to NULL */
     bool uncleanable;              /* compaction found damage, and is not tried again */
     int64_t cleaned_offset;        /* everything below it was compacted */
-    bool cleaned_lowered;          /* the files may have a higher one */
+    int64_t cleaned_before;        /* the higher one that the files may still have; 0: none */
     bool cleaned_noted;            /* LOG_CLEANED_FILE may exist */
     struct log_purges purges;      /* valid with knows_purges; log_purges() tells them */
     bool knows_purges;             /* LOG_PURGES_FILE has them */

@@ -40,6 +40,8 @@ int log_sync_folder(const struct log *log) MUST_CHECK;
 int64_t log_tell_recovery_point(struct log *log);
 /* Notes that these checkpoints are on disk. No truncation before them needs a note any more. */
 void log_recovery_point_stored(struct log *log);
+/* The highest cleaned offset that the files may have. It is for log_restore() in this process. */
+int64_t log_stored_cleaned_offset(const struct log *log);
 /* Corrects a stored start or cleaned offset that is above the log's end. It is harmless until the
  * log grows, so only an append has to fail with this call. 0 or -errno. */
 int log_store_lowered(struct log *log) MUST_CHECK;

@@ -149,6 +149,14 @@ int checkpoints_peek(const struct fs *fs, struct log_dir *dir)
     return 0;
 }
 
+int64_t checkpoint_written_ms(const struct fs *fs, const struct log_dir *dir,
+                              enum checkpoint_file file)
+{
+    char path[FS_PATH_MAX];
+    snprintf(path, sizeof(path), "%s/%s", dir->path, NAMES[file]);
+    return fs->written_ms(fs->arg, path);
+}
+
 int checkpoints_read(struct replicas *rs, struct log_dir *dir)
 {
     char path[FS_PATH_MAX];
@@ -320,7 +328,7 @@ static void collect(void *arg, struct replica_entry *e)
 
 /* Returns false if the file could not be written, and is unchanged. */
 static bool file_write(struct replicas *rs, struct log_dir *dir, enum checkpoint_file file,
-                       struct lines *lines)
+                       const struct lines *lines)
 {
     struct buffer *written = &dir->written[file];
     char path[FS_PATH_MAX];
@@ -348,7 +356,6 @@ static bool file_write(struct replicas *rs, struct log_dir *dir, enum checkpoint
         text = (struct buffer){0};
     }
     buffer_deinit(&text);
-    buffer_deinit(&lines->text);
     return rc == 0;
 }
 
@@ -378,13 +385,13 @@ bool checkpoints_write_in(struct log_dir *dir)
         collect(&c, *e); /* no other thread knows it */
     dir->checkpoints_error = 0;
     bool all = true;
-    for (int file = CHECKPOINT_RECOVERY_POINTS; file < CHECKPOINT_IDS; file++)
-        all = file_write(rs, dir, file, &c.lines[file]) && all;
+    /* A file is never newer than those before it. So a lower cleaned offset comes with its recovery
+     * point, and a new id only if the other files were written for its log. */
+    for (int file = 0; file < CHECKPOINT_FILES_COUNT; file++) {
+        all = all && file_write(rs, dir, file, &c.lines[file]);
+        buffer_deinit(&c.lines[file].text);
+    }
     notes_end(&c, all);
-    /* The ids are written last, so that a new id is there only if the other files were written
-         * for its log. */
-    all = all && file_write(rs, dir, CHECKPOINT_IDS, &c.lines[CHECKPOINT_IDS]);
-    buffer_deinit(&c.lines[CHECKPOINT_IDS].text);
     return current && all;
 }
 

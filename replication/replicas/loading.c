@@ -191,6 +191,7 @@ void replica_close_log(struct replica_entry *e, enum replica_state to)
     to = replica_is_damaged(e) ? REPLICA_DAMAGED : to;
     checkpoint_note(e);
     const struct log *log = partition_log(p);
+    e->checkpointed.cleaned_offset = log_stored_cleaned_offset(log);
     struct log_segments all = log_segments_from(log, 0);
     FOR_EACH (seg, all.items, (ptrdiff_t)all.count) {
         bool unsynced = (*seg)->journaled || (*seg)->end_offset > log_flushed_end_offset(log);

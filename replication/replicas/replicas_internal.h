@@ -391,6 +391,9 @@ void reserve_tick(struct log_dir *dir);
 int checkpoints_read(struct replicas *rs, struct log_dir *dir) MUST_CHECK;
 /* The same, but the marker of a clean stop is left alone. */
 int checkpoints_peek(const struct fs *fs, struct log_dir *dir) MUST_CHECK;
+/* When one of the files was last written, or -errno. */
+int64_t checkpoint_written_ms(const struct fs *fs, const struct log_dir *dir,
+                              enum checkpoint_file file);
 /* The offset that is stored in a value of struct log_dir's maps. */
 static inline int64_t checkpoint_value(const void *value)
 {

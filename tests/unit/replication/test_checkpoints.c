@@ -1,4 +1,5 @@
 #include <sys/stat.h>
+#include <sys/time.h>
 
 #include "replicas_fixture.h"
 #include "replication/copy/live_dir.h"
@@ -322,7 +323,7 @@ static int rename_unless_cleaned_offsets(void *arg, const char *from, const char
     return strstr(to, "cleaner-offset") != NULL ? -ENOSPC : fs_real.rename(arg, from, to);
 }
 
-static int64_t cleaned_offset_of_backup(void)
+static int64_t cleaned_offset_of_copy(struct live_dir *d)
 {
     char from[600], to[600];
     struct log_copied copied;
@@ -330,10 +331,16 @@ static int64_t cleaned_offset_of_backup(void)
     snprintf(from, sizeof(from), "%s/t-0", test_folder);
     snprintf(to, sizeof(to), "%s/copy", test_folder);
     struct log_copy copy = {.fs = &fs_real, .from = from, .to = to, .topic_id = topic_t};
-    struct live_dir *d = live_dir_new(test_folder);
     assert_int_equal(live_dir_copy(d, SLICE("t"), 0, &copy, &copied, &cleaned_offset), 0);
-    live_dir_free(d);
     assert_int_equal(partition_folder_remove(&fs_real, to), 0);
+    return cleaned_offset;
+}
+
+static int64_t cleaned_offset_of_backup(void)
+{
+    struct live_dir *d = live_dir_new(test_folder);
+    int64_t cleaned_offset = cleaned_offset_of_copy(d);
+    live_dir_free(d);
     return cleaned_offset;
 }
 
@@ -346,6 +353,41 @@ static void stop_compacted_to_six(void)
     snprintf(path, sizeof(path), "%s/cleaner-offset-checkpoint", test_folder);
     assert_int_equal(fs_write_text(&fs_real, path, "0\n1\nt 0 6\n"), 0);
     assert_int_equal(cleaned_offset_of_backup(), 6);
+}
+
+REPLICAS_TEST(a_running_backup_sees_a_lower_cleaned_offset_at_once)
+{
+    char path[600];
+    stop_compacted_to_six();
+    snprintf(path, sizeof(path), "%s/cleaner-offset-checkpoint", test_folder);
+    assert_int_equal(utimes(path, (struct timeval[2]){{.tv_sec = 1}, {.tv_sec = 1}}), 0);
+    struct live_dir *d = live_dir_new(test_folder);
+    assert_int_equal(cleaned_offset_of_copy(d), 6);
+    assert_int_equal(fs_write_text(&fs_real, path, "0\n1\nt 0 3\n"), 0);
+    assert_int_equal(cleaned_offset_of_copy(d), 3);
+    live_dir_free(d);
+}
+
+static int rename_unless_recovery_points(void *arg, const char *from, const char *to)
+{
+    return strstr(to, "recovery-point") != NULL ? -ENOSPC : fs_real.rename(arg, from, to);
+}
+
+/* Only the old cleaned offset explains a log that ends in a gap below its truncation. */
+REPLICAS_TEST(a_lower_cleaned_offset_is_not_stored_without_its_recovery_point)
+{
+    char text[4096];
+    stop_compacted_to_six();
+    gate.fs.rename = rename_unless_recovery_points;
+    struct replicas *rs = replicas_start();
+    struct replica *r = lead(rs, 2);
+    mutex_lock(&r->lock);
+    truncate_replica(r, 3);
+    mutex_unlock(&r->lock);
+    replica_unref(r);
+    replicas_close(rs);
+    checkpoint_text("cleaner-offset-checkpoint", text);
+    assert_string_equal(text, "0\n1\nt 0 6\n");
 }
 
 REPLICAS_TEST(a_cleaned_offset_of_an_earlier_log_counts_for_no_backup)

@@ -5,6 +5,7 @@
 #include "tests/unit/await.h"
 
 #include "replication/log/log_internal.h"
+#include "replication/log/log_start.h"
 #include "replication/replicas/replicas_internal.h"
 
 #define PARTITIONS 3
@@ -198,6 +199,29 @@ static void fail_half_way(struct replica *r, int err)
     replica_offline(ENTRY(r), "test");
     mutex_unlock(&r->lock);
     AWAIT(end_of(r) < 0);
+}
+
+/* The checkpoint on disk still has the old cleaned offset, so the log needs its note. */
+REPLICAS_TEST(a_log_that_is_opened_again_after_a_cut_still_notes_its_cleaned_offset)
+{
+    char path[FS_PATH_MAX];
+    int64_t noted;
+    checkpoint_ms = 3600000;
+    struct replicas *rs = start_on_two();
+    struct replica *r = former_leader(rs);
+    mutex_lock(&r->lock);
+    struct log *log = partition_log(r->partition);
+    assert_int_equal(log_restore(log, 0, log_end_offset(log)), ERR_NONE);
+    truncate_replica(r, 3);
+    snprintf(path, sizeof(path), "%s", log->dir);
+    mutex_unlock(&r->lock);
+    fail_half_way(r, -EMFILE);
+    AWAIT(take_role(rs, 2, 2) == ERR_NONE && end_of(r) == 3);
+    assert_int_equal(log_read_number(&fs_real, path, LOG_CLEANED_FILE, -1, &noted), 0);
+    replica_unref(r);
+    replicas_close(rs);
+    empty_folders();
+    assert_int_equal(noted, 3);
 }
 
 /* It has forgotten its ISR proposals, which the controller may still accept. */
