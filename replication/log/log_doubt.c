@@ -85,7 +85,7 @@ enum error_code log_refuse_gap(struct log *log, struct slice *records, int64_t e
     struct batch_header h, next;
     int64_t expected = log_end_offset(log);
     size_t size = 0;
-    if (log->config.compact_enabled || log->has_gaps || log->cleaned_offset > 0)
+    if (log_is_compacted(log) || log->has_gaps)
         return ERR_NONE;
     for (;; size += batch.size, expected = h.base_offset + h.last_offset_delta + 1) {
         if (batch_next(&rest, &batch, &h) <= 0 || h.base_offset < expected)

@@ -144,7 +144,7 @@ static enum error_code cut_at(struct partition *p, struct cut cut, int64_t start
                               const char *event, struct partition_effects *fx)
 {
     int64_t purged = log_purges(p->log).end_offset;
-    bool compacts = p->config.log.compact_enabled || log_cleaned_offset(p->log) > 0;
+    bool compacts = log_is_compacted(p->log);
     bool notes = partition_is_mirrored(p) && compacts && purged <= cut.offset;
     enum error_code err = notes ? purges_store(p, cut.offset + 1) : ERR_NONE;
     if (err == ERR_NONE)

@@ -180,11 +180,6 @@ int moves_retire(struct replica_entry *e)
 
 /* --- The copy --- */
 
-static bool is_compacted(const struct partition *p)
-{
-    return p->config.log.compact_enabled || log_cleaned_offset(p->log) > 0;
-}
-
 static struct history history_of(const struct replica_entry *e) HOLDS(e->base.lock)
 {
     return (struct history){e->openings, log_truncations(e->base.partition->log)};
@@ -195,7 +190,7 @@ static struct history history_of(const struct replica_entry *e) HOLDS(e->base.lo
 static bool is_outdated(const struct replica_entry *e, const struct move *move) HOLDS(e->base.lock)
 {
     struct history now = history_of(e);
-    return is_compacted(e->base.partition) &&
+    return log_is_compacted(e->base.partition->log) &&
            (now.openings != move->history.openings || now.truncations != move->history.truncations);
 }
 
@@ -513,7 +508,7 @@ static struct turn turn_of(struct replica_entry *e)
     turn.readable = p != NULL && p->role != PARTITION_NONE && !log_is_compacting(p->log);
     if (p != NULL) {
         turn.config = p->config;
-        turn.compacted = is_compacted(p);
+        turn.compacted = log_is_compacted(p->log);
         turn.outdated = e->move != NULL && is_outdated(e, e->move);
         turn.history = history_of(e);
         turn.bytes = log_size_bytes(p->log);
@@ -632,6 +627,10 @@ static bool has_room(const struct replica_entry *e, const struct turn *t, int64_
 static enum progress turn(struct mover *m, struct replica_entry *e, const struct round *round)
 {
     struct turn t = turn_of(e);
+    if (t.outdated)
+        LOG_INFO("a replica's copy in another log folder begins anew",
+                 "topic=%s partition=%d reason=\"its compacted log was cut or opened again\"",
+                 e->topic, e->base.index);
     if (t.outdated || (e->copy_dir >= 0 && e->copy_dir != t.wanted_dir))
         copy_delete(e, e->move, e->copy_dir);
     if (t.wanted_dir < 0)

@@ -19,8 +19,7 @@ void first_copy_begin(struct job *job, struct tier_compaction *compaction)
 {
     mutex_lock(&job->r->lock);
     const struct partition *p = job_partition(job);
-    if (p != NULL && (p->config.log.compact_enabled || log_cleaned_offset(p->log) > 0 ||
-                      log_purges(p->log).end_offset > 0)) {
+    if (p != NULL && (log_is_compacted(p->log) || log_purges(p->log).end_offset > 0)) {
         compaction->first_end_offset = log_end_offset(p->log);
         compaction->first_epoch = job->leader_epoch;
     }
