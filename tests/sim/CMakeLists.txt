@@ -147,6 +147,7 @@ set_tests_properties(sim_quorum_access PROPERTIES LABELS sim TIMEOUT 300)
 #   sim_txn 1798141313179              a batch that waited for the metadata finds a failed disk
 #   sim_partition 2372                 a later leader ends before the end of a first copy
 #   sim_partition 6301                 a crash restores the cleaned offset from before a cut
+#   sim_partition 15283                an unclean leader has deleted all that follows the store
 #   sim_partition 1798614634354        a follower misses a lost range, and the leader compacts it
 #   sim_partition 1798616484050        a failover comes before the marker of a compacted abort
 #   sim_partition 1798616486714        a store knows the outcome of a marker that is lost
@@ -200,7 +201,7 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
              sim_quorum-100187 sim_quorum-1797508981292 sim_quorum-1798143568346
              sim_quorum-1810000002676 sim_flush-1798547838054 sim_flush-1798547838539
              sim_partition-2372 sim_partition-1798614634354 sim_partition-1798616484050
-             sim_partition-6301
+             sim_partition-6301 sim_partition-15283
              sim_partition-1798616486714 sim_partition-1798616487197 sim_partition-1798615762101
              sim_partition-1798616484254 sim_partition-1798617476394
              sim_partition-1798617474918 sim_partition-5003478 sim_partition-5014877

@@ -141,6 +141,9 @@ static void hole_forget(struct node *node)
         return;
     for (int64_t at = head_of(c).end_offset; at > 0 && at < MIN(start, history_end(c)); at++)
         c->history.items[at] = UNKNOWN_ENTRY;
+    /* If it has deleted all its records, no batch tells how far they were committed. */
+    for (int64_t at = history_end(c); start == log_end_offset(node->p->log) && at < start; at++)
+        vec_push(&c->history, missing_entry(node, at, &(struct batch_header){0}));
 }
 
 void history_learn(struct node *node)
