@@ -10,8 +10,7 @@ from harms import Harms
 from model import ROOT
 from nodes import IDS, Cluster, Node, Outcome
 from plan import MILD
-from truth import probe
-from watch import Watch, until
+from watch import Watch, probe, until
 
 WORK_S = 60  # for one command, after the last harm that may hold it up
 AGAIN_S = 1.0

@@ -1,27 +1,15 @@
 """Compares what `cluster status`, `doctor` and the probes say with what the world knows."""
-import socket
 import time
 
 from claims import COMMANDS, STATUS, TOLD_S, Known, Said, contradictions, promise_of, tells_of_loss
 from harms import describe, failing_syncs, loses_one_in, slow_sync_ns
-from nodes import HTTP_PORT, Cluster, Node
+from nodes import Cluster, Node
 from story import Harm, Partition
-from watch import LOOK_S, Watch, until
+from watch import LOOK_S, Watch, probe, until
 
 FORGOTTEN_S = 120  # so long after the cluster is whole again, nothing may be reported
 CHECKPOINT_S = 5
 RESERVE_BYTES = 16 << 20  # with twice this room, a log directory takes writes again
-
-
-def probe(address: str, name: str) -> int | None:
-    try:
-        with socket.socket() as sock:
-            sock.settimeout(1)
-            sock.connect((address, HTTP_PORT))
-            sock.sendall(f"GET /{name} HTTP/1.0\r\nHost: {address}\r\n\r\n".encode())
-            return int(sock.recv(4096)[9:12] or 0)
-    except OSError:
-        return None
 
 
 def _isrs_without(watch: Watch, asked: int, nodes: tuple[int, ...]) -> set[tuple[int, Partition]]:

@@ -1,4 +1,5 @@
 """Asks the nodes where the replicas are, which are in sync, and who votes."""
+import socket
 import threading
 import time
 from collections.abc import Callable
@@ -6,7 +7,7 @@ from struct import pack
 from typing import NamedTuple, TypeVar
 
 from clients.wire import Api, Connection, Lost, Reader, compact_array, compact_string
-from nodes import BROKER_PORT, Cluster
+from nodes import BROKER_PORT, HTTP_PORT, Cluster
 from story import Partition, Placement
 
 METADATA = Api("Metadata", 3, 5)
@@ -39,6 +40,17 @@ def until(look: Callable[[], Found], limit_s: float, every_s: float = LOOK_S) ->
     while not (found := look()) and time.monotonic() < end:
         time.sleep(every_s)
     return found
+
+
+def probe(address: str, name: str) -> int | None:
+    try:
+        with socket.socket() as sock:
+            sock.settimeout(1)
+            sock.connect((address, HTTP_PORT))
+            sock.sendall(f"GET /{name} HTTP/1.0\r\nHost: {address}\r\n\r\n".encode())
+            return int(sock.recv(4096)[9:12] or 0)
+    except OSError:
+        return None
 
 
 def _give_up() -> None:
@@ -78,6 +90,7 @@ class Watch:
         self.views: dict[bytes, View] = {}  # most answers are the same
         self.latest = View([], -1, {})
         self.voters: list[int] | None = None  # they are asked for when all else is whole
+        self.unready: list[int] = []  # of the nodes that only vote
         self.lock = threading.Lock()
 
     def _ask(self, node: int, api: Api, body: bytes) -> Reader | None:
@@ -113,12 +126,17 @@ class Watch:
 
     def is_whole(self) -> bool:
         members = sorted(self.cluster.members)
-        self.voters = None
+        self.voters, self.unready = None, []
         for node in members:
             view = self.view(node)
             if not view or view.brokers != members or view.behind():
                 return False
-        # A node that has lost its disks gets its vote back last.
+        # A node that has lost its disks gets its vote back last. Until it has joined again, the
+        # quorum lists its former self.
+        self.unready = [node for node in self.cluster.controllers
+                        if probe(self.cluster.place.address(node), "readyz") != 200]
+        if self.unready:
+            return False
         answer = self._ask(members[0], DESCRIBE_QUORUM, QUORUM)
         self.voters = voters = _read_voters(answer) if answer else []
         if len(voters) < self.cluster.plan.voters:
@@ -143,6 +161,8 @@ class Watch:
                    for name, size in sizes.items())
 
     def trouble(self) -> str:
+        if self.unready:
+            return f"the nodes {self.unready} are not ready"
         if self.voters is not None:
             return f"only the nodes {self.voters} vote" if self.voters else "no voter answers"
         behind = [f"{topic}-{index} has {state}"
