@@ -1,8 +1,10 @@
 """Backups, and the ways back after all disks were lost."""
+import contextlib
 import copy
 import dataclasses
 import math
 import re
+import sqlite3
 import time
 
 import model
@@ -17,6 +19,7 @@ from .steps import step, when
 from .steps_clients import finish_jobs
 from .steps_sites import beside_a_copy
 from .steps_topics import NAMES, delete, remove
+from .traffic import GROUP_NAME
 
 START_S = 2  # by then a node has looked at its folders
 
@@ -32,6 +35,14 @@ def has_all(site, folders, name, topic):
     return True
 
 
+def offsets_on(site, node):
+    """A node's backup has the metadata of that node, which may lack a commit that was just made."""
+    with contextlib.closing(sqlite3.connect(site.data(node) / "quorum/metadata.db")) as db:
+        return {(topic, partition): offset for topic, partition, offset in db.execute(
+            "SELECT topic, partition, committed_offset FROM group_offsets WHERE group_id=?",
+            [GROUP_NAME])}
+
+
 @step("backups", lambda w: [(n, how) for n in w.site.nodes if n <= w.site.size
                             for how in ("one", "each") if how == "each" or len(w.site.nodes) < 4],
       2)
@@ -45,7 +56,7 @@ def back_up(w, first, how):
                  any(first not in p["isr"] for row in site.do("topic", "list", "--internal")
                      for p in site.partitions(row["topic"])))
     folder.mkdir()
-    began_at = time.monotonic()
+    began_at, known = time.monotonic(), offsets_on(site, first)
     said = site.millrace("backup", site.file(first), folders[first]).stdout
     if others:
         finish_jobs(w)
@@ -54,6 +65,10 @@ def back_up(w, first, how):
     for node in others:
         site.millrace("backup", site.file(node), folders[node])
     promises = w.promises.as_of(began_at)
+    for name, topic in promises.topics.items():
+        for r in topic.records:
+            if r.committed_at < math.inf and r.offset >= known.get((name, r.partition), 0):
+                r.committed_at = math.inf
     for name, jobs in waiting.items():
         promises.topics[name].queue.waiting |= jobs
     w.backup = Backup(w.number(), promises, list(site.nodes), folders,
