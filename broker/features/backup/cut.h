@@ -15,12 +15,13 @@
 #include "proto/records.h"
 #include "replication/copy/log_copy.h"
 
-/* The caller sets the first four fields and zeroes the others. */
+/* The caller sets the first five fields and zeroes the others. */
 struct backup_cut {
     const struct backup_file *metadata;
     const struct backup_log *log;
     int64_t end_before; /* records below it are older than the metadata */
     bool same_node;     /* the log and the metadata are from one backup */
+    bool caught_up;     /* the metadata was the cluster's newest; a node's files may have older */
     struct map unknown; /* producers with an open transaction that no coordinator would end */
     struct map ended;   /* producers whose ending transaction has its marker here already */
     bool has_own;       /* of a former mirror: a batch came after the failover's markers */

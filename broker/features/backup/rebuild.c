@@ -360,15 +360,18 @@ static struct building building_of(struct rebuild *r, const struct rebuild_parts
     FOR_EACH (s, r->sources.items, r->sources.count)
         s->is_used = false;
     r->bytes = 0;
-    return (struct building){
-        .r = r,
-        .parts = parts,
-        .dir = dir,
-        .now_ms = clock_wall_ms(),
-        .cut = {.metadata = parts->metadata, .log = named, .end_before = log->saved.end_before},
-        .next_offset = MAX(log->drops_head ? 0 : log->end_offset, log->start_offset),
-        .epoch = -1,
-        .segment = FS_FILE_NONE};
+    return (struct building){.r = r,
+                             .parts = parts,
+                             .dir = dir,
+                             .now_ms = clock_wall_ms(),
+                             .cut = {.metadata = parts->metadata,
+                                     .log = named,
+                                     .end_before = log->saved.end_before,
+                                     .caught_up = true},
+                             .next_offset =
+                                 MAX(log->drops_head ? 0 : log->end_offset, log->start_offset),
+                             .epoch = -1,
+                             .segment = FS_FILE_NONE};
 }
 
 static void sources_sort(struct rebuild *r)

@@ -9,6 +9,7 @@
 static struct witness {
     int64_t written_ms, end_before, updated_ms;
     int32_t own_epoch; /* all batches have it */
+    bool caught_up;
 } witness = {.written_ms = TAKEN_MS + 1};
 
 /*
@@ -24,8 +25,11 @@ static int64_t kept(enum txn_state state, int8_t version, int64_t cleaned, const
 {
     struct backup_file metadata = {.taken_ms = TAKEN_MS, .next_producer_id = 2};
     struct backup_log log = {.cleaned_offset = cleaned, .own_epoch = witness.own_epoch};
-    struct backup_cut cut = {
-        .metadata = &metadata, .log = &log, .end_before = witness.end_before, .same_node = true};
+    struct backup_cut cut = {.metadata = &metadata,
+                             .log = &log,
+                             .end_before = witness.end_before,
+                             .same_node = true,
+                             .caught_up = witness.caught_up};
     struct txn *t = txn_new(SLICE("t"));
     t->producer_id = 1;
     t->epoch = 5;
@@ -116,6 +120,21 @@ TEST(older_marker_stays_if_any_witness_says_so)
     witness = usual;
     witness.updated_ms = TAKEN_MS + 1;
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "r5 M5 p0"), 3);
+    witness = usual;
+}
+
+/* A restored partition may go on with the store's newer records, whose producers had epochs and ids
+ * that the restored metadata never had. */
+TEST(transactions_that_were_committed_before_the_metadata_stay_whatever_their_epochs)
+{
+    const struct witness usual = witness;
+    witness.end_before = 5;
+    /* After a power cut, a node's metadata may be older than its high watermarks. */
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 0, "r7 M8 n0 N0 p0 r5 M6"), 0);
+    witness.caught_up = true;
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 0, "r7 M8 n0 N0 p0 r5 M6"), 5);
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "r5 s9 p0 p0 p0 p0"), 6);
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 0, "p0 r7 p0 p0 p0"), 1); /* it hangs */
     witness = usual;
 }
 
