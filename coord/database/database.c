@@ -228,6 +228,13 @@ bool database_lacks_room(struct database *s)
            (statvfs(s->path, &disk) == 0 && disk.f_bavail * disk.f_frsize < ROOM_BYTES_MIN);
 }
 
+void database_roll_back(struct database *s)
+{
+    if (sqlite3_get_autocommit(s->db) == 0 &&
+        sqlite3_exec(s->db, "ROLLBACK", NULL, NULL, NULL) != SQLITE_OK)
+        database_fail(s->db, "ROLLBACK");
+}
+
 /* Returns false when the disk is full. Then the transaction was rolled back. */
 static bool commit(struct database *s)
 {
@@ -235,9 +242,7 @@ static bool commit(struct database *s)
     if (rc != SQLITE_DONE && !database_lacks_room(s))
         database_fail(s->db, "COMMIT");
     sqlite3_reset(s->statements[DATABASE_COMMIT]);
-    if (rc != SQLITE_DONE && sqlite3_get_autocommit(s->db) == 0 &&
-        sqlite3_exec(s->db, "ROLLBACK", NULL, NULL, NULL) != SQLITE_OK)
-        database_fail(s->db, "ROLLBACK");
+    database_roll_back(s);
     return rc == SQLITE_DONE;
 }
 

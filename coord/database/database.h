@@ -98,7 +98,8 @@ int database_restore(struct database *s, struct slice snapshot) MUST_CHECK;
 /* The same from a file of quorum_backup(). Returns 0, or -EIO after logging the reason. */
 int database_import(struct database *s, const char *file) MUST_CHECK;
 /* Changes the state so that this node alone can go on with it (quorum_restore.c). own_log: the
- * state comes from this node's own log, not from an older file. */
+ * state comes from this node's own log, not from an older file. On a full disk it waits for
+ * room. */
 void database_take_over(struct database *s, int32_t node_id, bool own_log);
 
 /* Reads for quorum_read_*(). Any thread. They return 0 or -EIO. */

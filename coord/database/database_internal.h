@@ -156,6 +156,8 @@ void database_load_mirrored(struct database *s, struct image_topic *t, struct ar
 bool database_lacks_room(struct database *s);
 /* Calls disk_full() and waits a moment. Stops the process after database_give_up(). */
 void database_await_room(struct database *s, bool *told);
+/* Ends the transaction that a failed statement may have left open. */
+void database_roll_back(struct database *s);
 /* Call it after the last database_await_room(). told: there was such a call. */
 void database_has_room(const struct database *s, bool told);
 

@@ -78,7 +78,13 @@ void database_take_over(struct database *s, int32_t node_id, bool own_log)
                       "DELETE FROM resource_configs WHERE kind=%d AND name='" SLICE_FMT "';",
                       RESOURCE_BROKER, SLICE_ARG(BROKER_DRAIN));
     buffer_append(&sql, "COMMIT", sizeof("COMMIT"));
-    if (sqlite3_exec(s->db, (const char *)sql.data, NULL, NULL, NULL) != SQLITE_OK)
-        database_fail(s->db, "take over");
+    bool told = false;
+    while (sqlite3_exec(s->db, (const char *)sql.data, NULL, NULL, NULL) != SQLITE_OK) {
+        if (!database_lacks_room(s))
+            database_fail(s->db, "take over");
+        database_roll_back(s);
+        database_await_room(s, &told);
+    }
+    database_has_room(s, told);
     buffer_deinit(&sql);
 }

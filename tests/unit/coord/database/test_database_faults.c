@@ -142,6 +142,22 @@ TEST(a_snapshot_is_restored_once_there_is_room)
     node_close(&other);
 }
 
+TEST(a_restored_state_is_taken_over_once_there_is_room)
+{
+    struct node n;
+    node_open(&n);
+    fill(&n);
+    struct metadata *before = database_load(n.database);
+    disk_fills(2, ENOSPC, 0);
+    database_take_over(n.database, 1, false);
+    assert_int_equal(full_calls, 2);
+    struct metadata *after = database_load(n.database);
+    assert_true(metadata_digest(after) != metadata_digest(before));
+    metadata_free(before);
+    metadata_free(after);
+    node_close(&n);
+}
+
 TEST(a_page_that_could_not_be_read_is_in_no_snapshot)
 {
     struct node n, other;
