@@ -298,14 +298,21 @@ static void barrier_done(struct raft_barrier *req, int status)
     free(req);
 }
 
+bool fsm_append_empty(struct quorum *q)
+{
+    struct raft_barrier *req = mem_zalloc(sizeof(*req));
+    if (raft_barrier(&q->raft, req, barrier_done) == 0)
+        return true;
+    free(req);
+    return false;
+}
+
 /* libraft checks with every entry whether a snapshot is due. So this proposes one. */
 void fsm_snapshot_provoke(struct quorum *q)
 {
-    struct raft_barrier *req = mem_zalloc(sizeof(*req));
     q->snapshot_provoked = true;
     raft_set_snapshot_threshold(&q->raft, 1);
-    if (raft_barrier(&q->raft, req, barrier_done) != 0)
-        free(req);
+    (void)fsm_append_empty(q);
 }
 
 void fsm_init(struct quorum *q)

@@ -406,6 +406,7 @@ void vote_tick(struct quorum *q);
 
 /* quorum_fsm.c */
 void fsm_init(struct quorum *q);
+bool fsm_append_empty(struct quorum *q); /* proposes an entry that changes nothing */
 /* On the leader: has a snapshot taken now. */
 void fsm_snapshot_provoke(struct quorum *q);
 int fsm_snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io_snapshot_put *req,

@@ -256,7 +256,8 @@ static void voters_step_take(struct quorum *q, const struct voters_change *c)
     case VOTERS_SETTLED:
         break;
     case VOTERS_PROMOTE:
-        if (!MUTANT(MUTANT_VOTE_NEVER_RETURNS))
+        /* A member that has every entry would get its vote at once, even if it has just died. */
+        if (!MUTANT(MUTANT_VOTE_NEVER_RETURNS) && fsm_append_empty(q))
             change(q, MEMBER_VOTER, c->member->raft_id, NULL, c->reason);
         break;
     case VOTERS_DEMOTE:
