@@ -58,7 +58,7 @@ static bool is_later(const struct backup_cut *cut, const struct txn *t,
                      const struct batch_header *h, int64_t written_ms)
 {
     /* Its epoch may be from a history that an earlier restore has left. */
-    if (cut->caught_up && h->base_offset < cut->end_before)
+    if (h->leader_epoch < cut->next_leader_epoch && h->base_offset < cut->end_before)
         return false;
     /* Ids of other ranges came through a mirror. */
     int64_t next = cut->metadata->next_producer_id;

@@ -21,7 +21,9 @@ struct backup_cut {
     const struct backup_log *log;
     int64_t end_before; /* records below it are older than the metadata */
     bool same_node;     /* the log and the metadata are from one backup */
-    bool caught_up;     /* the metadata was the cluster's newest; a node's files may have older */
+    /* Only a leader from this epoch on can have written below end_before after the metadata was
+     * taken. 0: any can, because the metadata is a node's own, which may be old. */
+    int32_t next_leader_epoch;
     struct map unknown; /* producers with an open transaction that no coordinator would end */
     struct map ended;   /* producers whose ending transaction has its marker here already */
     bool has_own;       /* of a former mirror: a batch came after the failover's markers */

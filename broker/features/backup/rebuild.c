@@ -367,7 +367,7 @@ static struct building building_of(struct rebuild *r, const struct rebuild_parts
                              .cut = {.metadata = parts->metadata,
                                      .log = named,
                                      .end_before = log->saved.end_before,
-                                     .caught_up = true},
+                                     .next_leader_epoch = log->leader_epoch + 1},
                              .next_offset =
                                  MAX(log->drops_head ? 0 : log->end_offset, log->start_offset),
                              .epoch = -1,

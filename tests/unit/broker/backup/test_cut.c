@@ -9,7 +9,7 @@
 static struct witness {
     int64_t written_ms, end_before, updated_ms;
     int32_t own_epoch; /* all batches have it */
-    bool caught_up;
+    int32_t leader_epoch, next_leader_epoch;
 } witness = {.written_ms = TAKEN_MS + 1};
 
 /*
@@ -29,7 +29,7 @@ static int64_t kept(enum txn_state state, int8_t version, int64_t cleaned, const
                              .log = &log,
                              .end_before = witness.end_before,
                              .same_node = true,
-                             .caught_up = witness.caught_up};
+                             .next_leader_epoch = witness.next_leader_epoch};
     struct txn *t = txn_new(SLICE("t"));
     t->producer_id = 1;
     t->epoch = 5;
@@ -44,7 +44,7 @@ static int64_t kept(enum txn_state state, int8_t version, int64_t cleaned, const
         int control = strchr("mMNsF", kind) != NULL ? BATCH_CONTROL : 0;
         struct batch_header h = {.base_offset = (int64_t)i / 3, .length = 88, .records_count = 1};
         h.attributes = (int16_t)(kind == 'p' ? 0 : BATCH_TRANSACTIONAL | control);
-        h.leader_epoch = witness.own_epoch;
+        h.leader_epoch = MAX(witness.own_epoch, witness.leader_epoch);
         h.producer_id = strchr("nN", kind) != NULL ? 2 : 1;
         h.producer_epoch = (int16_t)(batches[i + 1] - '0');
         h.max_timestamp = strchr("mN", kind) != NULL ? TAKEN_MS - 1 : TAKEN_MS + 1;
@@ -131,10 +131,12 @@ TEST(transactions_that_were_committed_before_the_metadata_stay_whatever_their_ep
     witness.end_before = 5;
     /* After a power cut, a node's metadata may be older than its high watermarks. */
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 0, "r7 M8 n0 N0 p0 r5 M6"), 0);
-    witness.caught_up = true;
+    witness.next_leader_epoch = 1;
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 0, "r7 M8 n0 N0 p0 r5 M6"), 5);
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 1, 0, "r5 s9 p0 p0 p0 p0"), 6);
     assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 0, "p0 r7 p0 p0 p0"), 1); /* it hangs */
+    witness.leader_epoch = 1; /* an unclean leader has cut the log during the backup */
+    assert_int_equal(kept(TXN_COMPLETE_COMMIT, 2, 0, "p0 r5 M6 p0 p0"), 1);
     witness = usual;
 }
 
