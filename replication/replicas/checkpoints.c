@@ -385,12 +385,14 @@ bool checkpoints_write_in(struct log_dir *dir)
         collect(&c, *e); /* no other thread knows it */
     dir->checkpoints_error = 0;
     bool all = true;
-    /* A file is never newer than those before it. So a lower cleaned offset comes with its recovery
-     * point, and a new id only if the other files were written for its log. */
-    for (int file = 0; file < CHECKPOINT_FILES_COUNT; file++) {
+    for (int file = 0; file < CHECKPOINT_CLEANED_OFFSETS; file++)
+        all = file_write(rs, dir, file, &c.lines[file]) && all;
+    /* The last two are never newer than those before them. So a lower cleaned offset comes with its
+     * recovery point, and a new id only if the other files were written for its log. */
+    for (int file = CHECKPOINT_CLEANED_OFFSETS; file < CHECKPOINT_FILES_COUNT; file++)
         all = all && file_write(rs, dir, file, &c.lines[file]);
-        buffer_deinit(&c.lines[file].text);
-    }
+    FOR_EACH (lines, c.lines, CHECKPOINT_FILES_COUNT)
+        buffer_deinit(&lines->text);
     notes_end(&c, all);
     return current && all;
 }

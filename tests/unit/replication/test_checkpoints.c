@@ -388,6 +388,8 @@ REPLICAS_TEST(a_lower_cleaned_offset_is_not_stored_without_its_recovery_point)
     replicas_close(rs);
     checkpoint_text("cleaner-offset-checkpoint", text);
     assert_string_equal(text, "0\n1\nt 0 6\n");
+    checkpoint_text("replication-offset-checkpoint", text); /* the other files do not wait */
+    assert_string_equal(text, "0\n1\nt 0 3\n");
 }
 
 REPLICAS_TEST(a_cleaned_offset_of_an_earlier_log_counts_for_no_backup)
