@@ -172,7 +172,7 @@ int quorum_restore(const struct quorum_options *options, const char *file)
         return err;
     for (int i = 0; i < RESTORE_S_MAX * LOOKS_PER_S && !atomic_load(&q->restore.done); i++) {
         /* The quorum cannot be stopped cleanly while its database waits for room. */
-        if (i >= FULL_S_MAX * LOOKS_PER_S && check_room(own.dir) != 0)
+        if (i >= FULL_S_MAX * LOOKS_PER_S && (check_room(own.dir) != 0 || quorum_lacks_room(q)))
             _exit(EXIT_FAILURE);
         usleep(LOOK_US);
     }
