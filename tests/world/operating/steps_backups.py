@@ -21,6 +21,7 @@ from .steps_sites import beside_a_copy
 from .steps_topics import NAMES, delete, remove
 from .traffic import GROUP_NAME
 
+APPLIED_S = 0.25  # by then each node has an acknowledged change of the metadata
 START_S = 2  # by then a node has looked at its folders
 
 
@@ -67,7 +68,8 @@ def back_up(w, first, how):
     promises = w.promises.as_of(began_at)
     for name, topic in promises.topics.items():
         for r in topic.records:
-            if r.committed_at < math.inf and r.offset >= known.get((name, r.partition), 0):
+            is_recent = began_at - APPLIED_S < r.committed_at <= began_at
+            if is_recent and r.offset >= known.get((name, r.partition), 0):
                 r.committed_at = math.inf
     for name, jobs in waiting.items():
         promises.topics[name].queue.waiting |= jobs
