@@ -113,6 +113,19 @@ LOG_TEST(records_after_a_truncation_do_not_count_as_compacted)
     assert_cleaned_after_power_cut(log, 2);
 }
 
+LOG_TEST(records_after_a_truncation_and_a_full_disk_do_not_count_as_compacted)
+{
+    int64_t offset;
+    struct log *log = five_compacted_records();
+    assert_int_equal(log_truncate(log, 2, 0), ERR_NONE);
+    faults.write_error = -ENOSPC;
+    assert_int_equal(log_store_lowered(log), -ENOSPC);
+    assert_int_equal(append_spec(log, (struct batch_spec){.records = 1}, 1, &offset),
+                     ERR_KAFKA_STORAGE_ERROR);
+    faults.write_error = 0;
+    assert_cleaned_after_power_cut(log, 2);
+}
+
 LOG_TEST(records_after_a_new_start_do_not_count_as_compacted)
 {
     struct log *log = five_compacted_records();
