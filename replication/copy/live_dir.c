@@ -20,7 +20,7 @@ struct live_dir {
     struct log_dir dir; /* only its path and its checkpoints */
     struct journal_ends *ends;
     int64_t expires_ms; /* when the checkpoints are read again */
-    int64_t cleaned_ms; /* or earlier, if that of the cleaned offsets is no longer of this time */
+    int64_t cleaned_ms; /* when the cleaned offsets were written; a change also ends the wait */
 };
 
 struct live_dir *live_dir_new(const char *path)

@@ -149,8 +149,8 @@ static enum error_code write_batches(struct log *log, const uint8_t *bytes, size
 {
     int cut_error = 0;
     int err = put_epochs(log);
-    if (err == 0 &&
-        (log->start_lowered || log->cleaned_before > 0)) { /* an earlier try has failed */
+    /* An earlier try has failed. */
+    if (err == 0 && (log->start_lowered || log->cleaned_before > 0)) {
         waiting_allow_begin();
         err = log_store_lowered(log);
         waiting_allow_end();

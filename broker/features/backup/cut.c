@@ -57,7 +57,7 @@ static bool seems_later(const struct backup_cut *cut, const struct txn *t,
 static bool is_later(const struct backup_cut *cut, const struct txn *t,
                      const struct batch_header *h, int64_t written_ms)
 {
-    /* Its epoch may be from a history that an earlier restore has left. */
+    /* Its producer's epoch may be from a history that an earlier restore has abandoned. */
     if (h->leader_epoch < cut->next_leader_epoch && h->base_offset < cut->end_before)
         return false;
     /* Ids of other ranges came through a mirror. */
