@@ -421,7 +421,8 @@ void checkpoints_mark_clean(struct replicas *rs)
     for (int i = 0; i < rs->dirs_count; i++) {
         char path[FS_PATH_MAX];
         marker_path(&rs->dirs[i], path);
-        if (rs->dirs[i].failed)
+        /* The marker lets the next start trust the checkpoints. */
+        if (rs->dirs[i].failed || rs->dirs[i].checkpoints_error != 0)
             continue;
         snprintf(text, sizeof(text),
                  "{\"version\":0," MARKER_EPOCH "%" PRId64 "," MARKER_INCARNATION "%s\"%s}\n",

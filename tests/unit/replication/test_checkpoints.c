@@ -424,6 +424,43 @@ REPLICAS_TEST(a_cleaned_offset_from_before_a_truncation_counts_for_no_start_and_
     replicas_close(rs);
 }
 
+static int rename_unless_log_starts(void *arg, const char *from, const char *to)
+{
+    bool fails = strstr(to, "log-start-offset") != NULL && strstr(to, "/t-0/") == NULL;
+    return fails ? -ENOSPC : fs_real.rename(arg, from, to);
+}
+
+/* After a clean stop, the checkpoint would overrule the log's own start. */
+REPLICAS_TEST(a_log_start_from_before_a_truncation_hides_no_record_after_a_stop)
+{
+    int64_t start;
+    struct replicas *rs = replicas_start();
+    fill(rs);
+    struct replica *r = replicas_find(rs, topic_t, 0);
+    assert_int_equal(replica_delete_records(rs, r, 5, &start), ERR_NONE);
+    replica_unref(r);
+    replicas_close(rs);
+    gate.fs.rename = rename_unless_log_starts;
+    rs = replicas_start();
+    r = lead(rs, 2);
+    mutex_lock(&r->lock);
+    truncate_replica(r, 3);
+    mutex_unlock(&r->lock);
+    for (int i = 0; i < 4; i++)
+        produce(rs, r);
+    replica_unref(r);
+    replicas_close(rs);
+    rs = replicas_start();
+    r = replicas_find(rs, topic_t, 0);
+    assert_int_equal(end_of(r), 7);
+    mutex_lock(&r->lock);
+    start = log_start_offset(partition_log(r->partition));
+    mutex_unlock(&r->lock);
+    replica_unref(r);
+    replicas_close(rs);
+    assert_int_equal(start, 3);
+}
+
 REPLICAS_TEST(a_log_without_its_first_segment_is_damaged)
 {
     char path[600];
