@@ -20,6 +20,7 @@
 #define ELECTIONS_PER_STEP 4 /* fewer fail by chance, when votes are split */
 #define PEERS_MAX          64
 #define LACKING_MS         2000 /* a late refusal is not followed by others for so long */
+#define COMMANDS_ROOM_KIB  4096 /* of prepared files of the log, on a majority of the voters */
 
 /* Time for sending a snapshot to a follower and loading it into the follower's database. */
 #define INSTALL_MS_MIN       10000
@@ -345,6 +346,7 @@ int raft_side_open(struct quorum *q)
     raft_set_snapshot_trailing(&q->raft, (unsigned)q->options.snapshot_trailing);
     raft_set_install_snapshot_timeout(&q->raft, INSTALL_MS_MIN);
     raft_set_max_catch_up_rounds(&q->raft, 100);
+    raft_set_capacity_threshold(&q->raft, 0); /* see raft_side_apply() */
     return 0;
 }
 
@@ -537,11 +539,15 @@ void raft_side_send_at_once(struct quorum *q, bool on)
     raft_set_heartbeat_timeout(&q->raft, on ? 0 : (unsigned)q->options.heartbeat_ms);
 }
 
+/* Only commands are refused for lack of room. The quorum's own entries are small, and may use the
+ * rest. If libraft refused the entry that ends a promotion, it would never end that change. */
 int raft_side_apply(struct quorum *q, struct raft_apply *req, const struct raft_buffer *buf,
                     raft_apply_cb cb)
 {
     raft_side_send_at_once(q, true);
+    raft_set_capacity_threshold(&q->raft, COMMANDS_ROOM_KIB);
     int rv = raft_apply(&q->raft, req, buf, 1, cb);
+    raft_set_capacity_threshold(&q->raft, 0);
     raft_side_send_at_once(q, false);
     return rv;
 }

@@ -5,6 +5,7 @@
  *
  * There are no other faults here, so every delay is caused by the quorum itself.
  */
+#include <limits.h>
 #include <stdlib.h>
 
 #include "tests/sim/quorum/world.h"
@@ -14,6 +15,17 @@
 #define ELECTION_MS 3000 /* twelve election timeouts: votes may be split */
 #define RESTED_MS   60000
 
+/* In some seeds, all disks are nearly full while a standby catches up to get its vote. */
+static void room_follow(const struct member *leader)
+{
+    const struct raft *raft = leader->up ? &leader->q->raft : NULL;
+    bool promotes =
+        raft != NULL && raft->state == RAFT_LEADER && raft->leader_state.promotee_id != 0;
+    FOR_EACH (m, world->members, world->plan.members)
+        if (m->up)
+            m->q->io.capacity = promotes && world->seed % 3 == 0 ? 1 : USHRT_MAX;
+}
+
 /* The first message with the chosen change decides when the leader dies, and which nodes receive
  * the change until then. */
 bool change_is_told(const struct member *m, int to, const struct raft_append_entries *a)
@@ -22,6 +34,7 @@ bool change_is_told(const struct member *m, int to, const struct raft_append_ent
     const struct raft *raft = &m->q->raft;
     if (m->id != c->leader)
         return true;
+    room_follow(m);
     if (raft->configuration_uncommitted_index > c->seen) {
         c->seen = raft->configuration_uncommitted_index;
         if (c->skip-- == 0) {
@@ -153,6 +166,7 @@ static bool round_run(void)
     while (world->now_ms < until_ms && (c->kill_ms == 0 || world->now_ms < c->kill_ms)) {
         pass(world->now_ms + STEP_MS);
         load_step();
+        room_follow(leader);
     }
     if (c->kill_ms != 0 && leader->up)
         leader_dies(leader);
