@@ -36,7 +36,7 @@ struct reach_backlog {
     struct uuid topic_id;
     int32_t partition, node_id;
     int64_t bytes;
-    int64_t behind_ms; /* since it last had all records; huge if that is not known */
+    int64_t behind_ms; /* since it last showed that it had all records; huge if that is not known */
 };
 
 struct reach {

@@ -26,21 +26,23 @@ struct restart {
     int64_t lacked_bytes; /* by slow replicas that are needed, and do not keep up */
 };
 
-/* Counts the slow replicas that join the ISR when the node has left it, and what they lack. */
-static int reserve_count(struct restart *r, const struct image_topic *topic, int32_t index)
+/* Whether a slow replica joins the ISR when the node has left it. Adds what the nearest one lacks.
+ * One is enough, because slow replicas are kept out only of an ISR that is large enough. */
+static bool reserve_joins(struct restart *r, const struct image_topic *topic, int32_t index)
 {
     const struct image_partition *p = &topic->partitions[index];
     uint32_t reserve = partition_in_reserve(r->img, topic, index);
-    int ready = 0;
+    int64_t least = INT64_MAX;
     for (int i = 0; i < p->replicas_count; i++) {
         const struct reach_backlog *b =
-            reserve >> i & 1 ? reach_find_backlog(r->reach, topic->id, index, p->replicas[i])
-                             : NULL;
-        ready += b != NULL;
-        if (b != NULL && b->behind_ms > BEHIND_MS_MAX)
-            r->lacked_bytes += b->bytes;
+            reach_find_backlog(r->reach, topic->id, index, p->replicas[i]);
+        if (b != NULL && reserve >> i & 1)
+            least = MIN(least, b->behind_ms > BEHIND_MS_MAX ? b->bytes : 0);
     }
-    return ready;
+    if (least == INT64_MAX)
+        return false;
+    r->lacked_bytes += least;
+    return true;
 }
 
 static void partition_check(struct restart *r, const struct image_topic *topic, int32_t index,
@@ -53,7 +55,7 @@ static void partition_check(struct restart *r, const struct image_topic *topic, 
     FOR_EACH (id, p->isr, p->isr_count)
         others += *id != r->node_id && demotion_of(r->img, topic->id, index, *id) != DEMOTION_STUCK;
     int needed = MIN(min_isr, spare);
-    if (others < needed && others + reserve_count(r, topic, index) < needed) {
+    if (others < needed && !reserve_joins(r, topic, index)) {
         if (r->in_the_way++ < SHOWN_MAX)
             buffer_printf(
                 r->out, "wait      " SLICE_FMT "-%d: %d other replica%s in sync, %d needed\n",

@@ -7,13 +7,9 @@ enum error_code partition_backlog(struct partition *p, int32_t node_id, int64_t 
                                   int64_t *bytes, int64_t *behind_ms)
 {
     const struct follower *f = p->role == PARTITION_LEADER ? isr_find_follower(p, node_id) : NULL;
-    int64_t end = log_end_offset(p->log);
-    *bytes = *behind_ms = 0;
     if (f == NULL)
         return ERR_NOT_LEADER_OR_FOLLOWER;
-    if (f->end_offset >= end) /* it does not fetch an idle partition again */
-        return ERR_NONE;
-    *bytes = log_bytes_between(p->log, f->end_offset, end);
+    *bytes = log_bytes_between(p->log, f->end_offset, log_end_offset(p->log));
     *behind_ms = now_ms - f->caught_up_ms;
     return ERR_NONE;
 }

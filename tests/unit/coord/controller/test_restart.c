@@ -168,3 +168,23 @@ TEST(a_slow_replica_counts_once_it_has_caught_up)
     assert_false(may_stop(&k, 3, 1, "t-0: 0 other replicas are in sync"));
     kit_deinit(&k);
 }
+
+TEST(of_two_slow_replicas_only_the_nearer_one_is_waited_for)
+{
+    struct kit k;
+    reach_deinit(&reach);
+    kit_init(&k);
+    kit_level(&k, LEVEL_NOW);
+    kit_brokers(&k, 4);
+    assert_int_equal(kit_topic_on(&k, "t", "2", IDS(1, 2, 3, 4), 4), ERR_NONE);
+    for (int32_t id = 3; id <= 4; id++) {
+        struct demote_broker c = {kit_broker(id), {DEMOTION_SLOW, 1, SLICE("slow"), SLICE_NULL, 0}};
+        assert_int_equal(KIT_RUN(&k, demote_broker, &c), ERR_NONE);
+        struct reach_backlog far = {kit_image(&k)->topics[0]->id, 0, id, id * 1000000, 20000};
+        vec_push(&reach.backlogs, far);
+    }
+    assert_false(may_stop(&k, 3, 2, "have to copy about 3000000 bytes first\n"));
+    reach.backlogs.items[1].behind_ms = 900;
+    assert_true(may_stop(&k, 3, 2, "may stop"));
+    kit_deinit(&k);
+}
