@@ -90,30 +90,33 @@ static uint64_t folders_hold(const struct demotions *d, struct watched *w, uint6
     return folders;
 }
 
-/* A new controller knows of earlier verdicts only what the metadata has. */
-static void watched_inherit(const struct demotions *d, struct watched *w, const struct image *img,
-                            const struct image_demotion *has, int64_t now_ms)
+/* Nobody knows what has happened to the broker before this report. So what is demoted stays so,
+ * until the cause can have been found again. The report lists the folders that were last meant. */
+static void watched_begin(const struct demotions *d, struct watched *w, const struct image *img,
+                          const struct health_report *report, int64_t now_ms)
 {
-    w->seen.hung = has->kind == DEMOTION_STUCK && demotion_is_abrupt(img, has);
-    if (broker_whole_demotion(img, w->seen.node_id) != DEMOTION_NONE)
-        (void)folders_hold(d, w, HEALTH_ALL_FOLDERS, now_ms);
+    bool whole = broker_whole_demotion(img, w->seen.node_id) != DEMOTION_NONE;
+    (void)folders_hold(d, w, whole ? HEALTH_ALL_FOLDERS : report->listed, now_ms);
+    w->judged_ms = w->sick_ms = now_ms;
+    w->milder_ms = now_ms + wait_ms(d, 1);
+    w->relieved_index = NOT_RELIEVED;
+    w->log.behind = w->roles.behind = false;
 }
 
 static struct watched *watched_get(struct demotions *d, const struct image *img,
-                                   const struct image_broker *b, int64_t now_ms)
+                                   const struct image_broker *b, const struct health_report *report,
+                                   int64_t now_ms)
 {
     FOR_EACH (w, d->brokers.items, d->brokers.count)
         if ((*w)->seen.node_id == b->node_id && (*w)->epoch == b->epoch)
             return *w;
     struct watched *w = mem_zalloc(sizeof(*w));
     w->seen.node_id = b->node_id;
+    w->seen.hung = b->demotion.kind == DEMOTION_STUCK && demotion_is_abrupt(img, &b->demotion);
     w->epoch = b->epoch;
     w->heard_ms = w->inactive_ms = d->began_ms;
-    w->judged_ms = w->sick_ms = now_ms;
-    w->milder_ms = now_ms + wait_ms(d, 1);
     w->leased_ms = LONG_AGO_MS;
-    w->relieved_index = NOT_RELIEVED;
-    watched_inherit(d, w, img, &b->demotion, now_ms);
+    watched_begin(d, w, img, report, now_ms);
     arena_init(&w->arena, 0);
     vec_push(&d->brokers, w);
     return w;
@@ -183,12 +186,10 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
 {
     if (b->starting || level_of(img) < LEVEL_DEMOTIONS)
         return (struct health_advice){0};
-    struct watched *w = watched_get(d, img, b, now_ms);
-    if (!is_heard(d, w, now_ms)) { /* nobody knows what happened meanwhile */
-        w->inactive_ms = w->judged_ms = w->sick_ms = now_ms;
-        w->milder_ms = now_ms + wait_ms(d, 1);
-        w->relieved_index = NOT_RELIEVED;
-        w->log.behind = w->roles.behind = false;
+    struct watched *w = watched_get(d, img, b, report, now_ms);
+    if (!is_heard(d, w, now_ms)) {
+        w->inactive_ms = now_ms;
+        watched_begin(d, w, img, report, now_ms);
     }
     if (!image_broker_active(img, b->node_id))
         w->inactive_ms = now_ms;
@@ -267,11 +268,13 @@ static struct image_demotion demotion_due(const struct demotions *d, struct watc
                                    has.partitions, v->fails_over};
 }
 
-/* The figures in a cause change all the time. That is not worth a command. */
+/* The cause of slowness changes all the time. That is not worth a command, but its end is. */
 static bool is_same(const struct image_demotion *a, const struct image_demotion *b)
 {
-    return a->kind == b->kind && a->fails_over == b->fails_over &&
-           slice_equal(a->cause, RECOVERED) == slice_equal(b->cause, RECOVERED) &&
+    bool same_cause = a->kind == DEMOTION_SLOW
+                          ? slice_equal(a->cause, RECOVERED) == slice_equal(b->cause, RECOVERED)
+                          : slice_equal(a->cause, b->cause);
+    return a->kind == b->kind && a->fails_over == b->fails_over && same_cause &&
            slice_same(a->partitions, b->partitions);
 }
 
@@ -330,12 +333,15 @@ bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms
                     struct controller_effects *fx)
 {
     VEC(struct health_broker) heard = {0};
+    VEC(struct watched *) judged = {0}; /* in the same order */
     replaced_drop(d, img);
     FOR_EACH (w, d->brokers.items, d->brokers.count) {
         struct health_broker *seen = &(*w)->seen;
         seen->demoted = broker_demotion(img, seen->node_id);
-        if (is_heard(d, *w, now_ms))
+        if (is_heard(d, *w, now_ms)) {
             vec_push(&heard, *seen);
+            vec_push(&judged, *w);
+        }
     }
     struct health_view view = {heard.items, (int)heard.count,
                                health_stall_ms(d->session_timeout_ms), d->judges_slowness};
@@ -344,7 +350,7 @@ bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms
     vec_clear(&d->to_fence);
     FOR_EACH (seen, heard.items, heard.count) {
         const struct image_broker *b = image_find_broker(img, seen->node_id);
-        struct watched *w = watched_get(d, img, b, now_ms);
+        struct watched *w = judged.items[seen - heard.items];
         struct health_verdict verdict = judge(w, &view, seen, now_ms);
         verdict.fails_over &= level_of(img) >= LEVEL_MILD_DEMOTIONS;
         d->suspect |= verdict.suspect;
@@ -352,5 +358,6 @@ bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms
         stale_fence(d, w, b, &verdict, now_ms);
     }
     vec_deinit(&heard);
+    vec_deinit(&judged);
     return ends;
 }

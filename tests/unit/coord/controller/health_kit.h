@@ -7,7 +7,8 @@
 #define BROKERS 3
 #define STEP_MS 250
 
-/* What is wrong with a broker. Its second folder can only be full or slow. */
+/* What is wrong with a broker. Its second folder can only be full or slow, and its third is
+ * well. */
 struct harm {
     int64_t sync_us, sync_age_ms, second_sync_us;
     int64_t hung_ms;             /* since when; 0: it is not */
@@ -15,7 +16,7 @@ struct harm {
     int8_t losses[BROKERS + 1];
     int64_t large_ms; /* since when one call lasts, while other syncs end */
     int64_t lacked;   /* entries of the metadata log, although it applies some */
-    bool full, stale, two_folders, second_full, silent;
+    bool full, stale, two_folders, third_folder, second_full, silent;
     struct health_advice advice;
 };
 
@@ -37,18 +38,20 @@ static inline void report(struct world *w, int32_t id)
     struct health_folder folders[] = {
         {SLICE("/a"), h->large_ms != 0 ? w->now_ms - h->large_ms : hung_ms, MAX(h->sync_us, 1000),
          MAX(h->sync_age_ms, hung_ms), h->full, false},
-        {.path = SLICE("/b"), .sync_us = MAX(h->second_sync_us, 1000), .full = h->second_full}};
+        {.path = SLICE("/b"), .sync_us = MAX(h->second_sync_us, 1000), .full = h->second_full},
+        {.path = SLICE("/c"), .sync_us = 1000}};
+    int count = 1 + h->two_folders + h->third_folder;
     struct health_link links[BROKERS];
     struct buffer list = {0};
     for (int32_t to = 1; to <= BROKERS; to++)
         links[to - 1] = (struct health_link){to, h->cut_ms[to] != 0 ? w->now_ms - h->cut_ms[to] : 0,
                                              h->losses[to]};
     demotion_partitions_add(&list, kit_uuid('T', 1), 0);
-    FOR_EACH (f, folders, 1 + h->two_folders)
+    FOR_EACH (f, folders, count)
         health_standstill_note(&w->stood[id], f, 2000, w->now_ms);
     int64_t index = h->stale ? 1 : w->k.index - h->lacked;
     struct health_report r = {folders,
-                              1 + h->two_folders,
+                              count,
                               links,
                               BROKERS,
                               index,

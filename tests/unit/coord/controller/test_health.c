@@ -515,6 +515,46 @@ KIT_TEST(each_folder_waits_before_it_returns_also_with_a_new_controller)
     assert_string_equal(after(w, 0), "stuck,,");
 }
 
+KIT_TEST(a_new_controller_releases_none_of_several_demoted_folders)
+{
+    struct world *w = *state;
+    w->of[1] = (struct harm){
+        .two_folders = true, .third_folder = true, .full = true, .second_sync_us = 500000};
+    assert_string_equal(after(w, 5000), "stuck,,");
+    demotions_begin(&w->d, w->now_ms);
+    pass(w, STEP_MS);
+    for (int i = 0; i < 40; i++) {
+        pass(w, STEP_MS);
+        assert_int_equal(w->of[1].advice.folders, health_folder_bit(0) | health_folder_bit(1));
+    }
+}
+
+KIT_TEST(a_silence_releases_no_folder_of_a_broker_that_is_still_unreached)
+{
+    struct world *w = *state;
+    w->of[1] = (struct harm){.two_folders = true, .full = true};
+    w->of[2].cut_ms[1] = w->of[3].cut_ms[1] = w->now_ms;
+    pass(w, 3000);
+    w->of[1].silent = true;
+    pass(w, 2 * DEMOTION_WAIT_MS);
+    w->of[1].silent = false;
+    for (int i = 0; i < 40; i++) {
+        pass(w, STEP_MS);
+        assert_int_equal(of_other_folder(w), DEMOTION_STUCK);
+    }
+}
+
+KIT_TEST(a_cause_that_was_repaired_gives_way_to_one_that_lasts)
+{
+    struct world *w = *state;
+    w->of[1].full = true;
+    w->of[1].cut_ms[2] = w->of[1].cut_ms[3] = w->now_ms;
+    assert_string_equal(after(w, 5000), "stuck,,");
+    w->of[1].full = false;
+    assert_string_equal(after(w, 1000), "stuck,,");
+    assert_true(slice_equals_text(broker(w, 1)->demotion.cause, "it cannot reach broker 2"));
+}
+
 KIT_TEST(a_short_silence_makes_no_shared_hang_the_brokers_own)
 {
     struct world *w = *state;
