@@ -89,12 +89,16 @@ static struct voters_change demote(const struct voters_member *members, int coun
 {
     if (!m->leader)
         return (struct voters_change){VOTERS_DEMOTE, m, reason};
+    /* The successor needs the whole log, and no entry is accepted until it has that. */
+    const struct voters_member *best = NULL;
     FOR_EACH (other, members, count) {
         bool fit = !other->stuck && (m->leaving || !other->sick);
-        if (other->voter && !other->leader && !other->leaving && fit && voters_is_alive(other))
-            return (struct voters_change){VOTERS_HAND_OVER, other, reason};
+        if (other->voter && !other->leader && !other->leaving && fit && voters_is_alive(other) &&
+            (best == NULL || other->stored_index > best->stored_index))
+            best = other;
     }
-    return (struct voters_change){0};
+    return best != NULL ? (struct voters_change){VOTERS_HAND_OVER, best, reason}
+                        : (struct voters_change){0};
 }
 
 /* Whether a majority has answered at least `ms` later than this voter. A leader that hears nobody

@@ -36,8 +36,9 @@ struct voters_member {
     bool stuck;    /* it may not be able to store the log: voters_doubt() */
     bool inactive; /* its broker is fenced, or is stopping */
     int64_t silent_ms;
-    int32_t majority_us; /* its round trip to a majority (nearness.h); 0: not known */
-    struct slice rack;   /* null: none */
+    int64_t stored_index; /* the last entry that it has confirmed */
+    int32_t majority_us;  /* its round trip to a majority (nearness.h); 0: not known */
+    struct slice rack;    /* null: none */
 };
 
 enum voters_step {

@@ -197,6 +197,8 @@ static struct voters_member member_of(const struct quorum *q, const struct image
     int64_t heard_ms = raft_side_heard_ms(q, s->id);
     if (s->role == RAFT_VOTER || drained)
         heard_ms = MAX(heard_ms, q->members.lead_since_ms);
+    raft_index stored = 0;
+    (void)raft_match_index(&q->raft, s->id, &stored); /* a leader knows it of each member */
     return (struct voters_member){.raft_id = s->id,
                                   .node_id = node_id,
                                   .voter = s->role == RAFT_VOTER,
@@ -211,6 +213,7 @@ static struct voters_member member_of(const struct quorum *q, const struct image
                                   .broker = b != NULL,
                                   .founder = s->id == raft_id_of(node_id, 0),
                                   .silent_ms = heard_ms >= 0 ? now_ms - heard_ms : INT64_MAX,
+                                  .stored_index = (int64_t)stored,
                                   .rack = b != NULL ? b->rack : SLICE_NULL};
 }
 

@@ -148,6 +148,15 @@ TEST(sick_leader_hands_over_to_a_voter_that_is_well)
     expect(next(m, 3, 3), VOTERS_SETTLED, -1);
 }
 
+TEST(leader_hands_over_to_the_voter_with_the_most_entries)
+{
+    struct voters_member m[] = {voter(1), voter(2), voter(3)};
+    m[0].leader = m[0].sick = true;
+    m[1].stored_index = 10;
+    m[2].stored_index = 5000;
+    expect(next(m, 3, 3), VOTERS_HAND_OVER, 3);
+}
+
 TEST(drained_voter_is_replaced_by_a_slow_standby_but_not_by_a_stuck_one)
 {
     struct voters_member m[] = {voter(1), voter(2), voter(3), standby(4), standby(5)};
