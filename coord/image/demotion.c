@@ -164,14 +164,24 @@ static enum demotion_kind move_needs(const struct isr_facts *f, const int32_t *i
     return ends && level_of(f->img) >= LEVEL_MILD_DEMOTIONS ? DEMOTION_SLOW : DEMOTION_NONE;
 }
 
+/* A slow member also stays until a second one could lead. */
+static int stays_up_to(const struct isr_facts *f, enum demotion_kind kind, const int32_t *isr,
+                       int count)
+{
+    int size = STAYS_UP_TO[kind];
+    FOR_EACH (id, isr, count)
+        size += kind == DEMOTION_SLOW && demotion_fails_over(f->img, f->topic_id, f->index, *id);
+    return MAX(size, f->min_isr);
+}
+
 int demotion_thin_out(const struct isr_facts *f, int32_t *isr, int count)
 {
     enum demotion_kind leader = demotion_of(f->img, f->topic_id, f->index, f->leader);
     for (enum demotion_kind kind = DEMOTION_STUCK; kind > MAX(leader, move_needs(f, isr, count));
          kind--) {
         for (int i = count; i-- > 0;) {
-            if (count > MAX(STAYS_UP_TO[kind], f->min_isr) &&
-                demotion_of(f->img, f->topic_id, f->index, isr[i]) == kind) {
+            if (demotion_of(f->img, f->topic_id, f->index, isr[i]) == kind &&
+                count > stays_up_to(f, kind, isr, count)) {
                 count--;
                 memmove(isr + i, isr + i + 1, (size_t)(count - i) * sizeof(*isr));
             }
@@ -207,14 +217,29 @@ uint32_t partition_absent(const struct image *img, const struct image_topic *top
     return absent;
 }
 
+static bool is_in_reserve(const struct image *img, const struct image_topic *topic, int32_t index,
+                          int32_t node_id)
+{
+    struct isr_facts f = {
+        .img = img, .p = &topic->partitions[index], .topic_id = topic->id, .index = index};
+    return is_only_slow(&f, node_id) && is_excluded(img, topic, index, node_id);
+}
+
 uint32_t partition_in_reserve(const struct image *img, const struct image_topic *topic,
                               int32_t index)
 {
     const struct image_partition *p = &topic->partitions[index];
-    struct isr_facts f = {.img = img, .p = p, .topic_id = topic->id, .index = index};
     uint32_t reserve = 0;
     for (int i = 0; i < p->replicas_count; i++)
-        if (is_excluded(img, topic, index, p->replicas[i]) && is_only_slow(&f, p->replicas[i]))
+        if (is_in_reserve(img, topic, index, p->replicas[i]))
             reserve |= 1u << i;
     return reserve;
+}
+
+bool replica_is_behind(const struct image *img, const struct image_topic *topic, int32_t index,
+                       int32_t node_id)
+{
+    const struct image_partition *p = &topic->partitions[index];
+    return !ids_contain(p->isr, p->isr_count, node_id) &&
+           (level_of(img) < LEVEL_MILD_DEMOTIONS || !is_in_reserve(img, topic, index, node_id));
 }

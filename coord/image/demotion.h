@@ -8,7 +8,8 @@
  *   UNREACHED   any size                                  if no other can      no
  *   STUCK       1                                         no                   no
  *
- * Each also stays for min.insync.replicas, and beside a leader that is no better.
+ * Each also stays for min.insync.replicas, and beside a leader that is no better. Members with
+ * `fails_over` do not count towards the 2, because nobody could follow them.
  *
  * The replica with the best rank leads. A worse leader hands over
  * (../metadata/metadata_handover.c), so no record is lost. With `fails_over` it cannot, because
@@ -77,6 +78,9 @@ uint32_t partition_absent(const struct image *img, const struct image_topic *top
 /* Those of them that are only slow. They follow the leader, and join when they are needed. */
 uint32_t partition_in_reserve(const struct image *img, const struct image_topic *topic,
                               int32_t index);
+/* Whether the replica is neither in the ISR, nor a slow one that a move would let in. */
+bool replica_is_behind(const struct image *img, const struct image_topic *topic, int32_t index,
+                       int32_t node_id);
 
 /* These build image_demotion.partitions: add all of them, then sort. */
 void demotion_partitions_add(struct buffer *list, struct uuid topic_id, int32_t index);

@@ -212,6 +212,8 @@ static void progress_check(struct walk *w)
     expect(w, (s->isr & ~writers) == 0, "no write waits for a stuck replica");
     expect(w, __builtin_popcount(s->isr) >= MAX(w->min_isr, MIN(possible, 2)),
            "the ISR is large enough, and has a follower if there is one");
+    expect(w, __builtin_popcount(s->isr & leaders) >= MIN(__builtin_popcount(leaders), 2),
+           "a follower in the ISR could lead, if any could");
     expect(w, (unsuspected & ~s->isr) == 0, "all replicas that are well are in sync");
     expect(w, unsuspected == 0 || s->of[s->leader] == WELL, "a replica that is well leads");
 
