@@ -11,6 +11,7 @@
  */
 #include "coord/image/best_log.h"
 #include "coord/image/cordon.h"
+#include "coord/image/demotion.h"
 #include "coord/image/level.h"
 #include "coord/image/move_end.h"
 #include "coord/metadata/elect.h"
@@ -88,12 +89,27 @@ static enum error_code check_target(const struct image *img, const struct image_
     return err;
 }
 
-static enum error_code check_cancel(const struct image_partition *p, char reason[REASON_SIZE])
+/* If a new replica leads already, and no old one is behind, a cancel is a move back. That has a
+ * handover. */
+static bool moves_back(const struct image *img, const struct image_topic *topic, int32_t index)
 {
+    const struct image_partition *p = &topic->partitions[index];
+    struct ids old = ids_without(p->replicas, p->replicas_count, p->adding, p->adding_count);
+    FOR_EACH (id, old.items, old.count)
+        if (replica_is_behind(img, topic, index, *id))
+            return false;
+    return level_of(img) >= LEVEL_HANDOVERS && ids_contain(p->adding, p->adding_count, p->leader);
+}
+
+static enum error_code check_cancel(const struct image *img, const struct image_topic *topic,
+                                    int32_t index, char reason[REASON_SIZE])
+{
+    const struct image_partition *p = &topic->partitions[index];
     if (!moves(p))
         return apply_refuse(reason, ERR_NO_REASSIGNMENT_IN_PROGRESS, "%s", "");
     struct ids kept = ids_without(p->isr, p->isr_count, p->adding, p->adding_count);
-    if (ids_without(kept.items, kept.count, p->unsure, p->unsure_count).count == 0)
+    if (ids_without(kept.items, kept.count, p->unsure, p->unsure_count).count == 0 &&
+        !moves_back(img, topic, index))
         return apply_refuse(reason, ERR_INVALID_REPLICA_ASSIGNMENT,
                             "None of the old replicas is in sync: they cannot take over again");
     return ERR_NONE;
@@ -125,8 +141,8 @@ enum error_code metadata_check_alter_reassignment(const struct image *img,
     if (p == NULL)
         return apply_refuse(reason, ERR_UNKNOWN_TOPIC_OR_PARTITION,
                             "The partition %d of the topic does not exist.", c->partition);
-    enum error_code err =
-        c->replicas_count < 0 ? check_cancel(p, reason) : check_target(img, p, c, reason);
+    enum error_code err = c->replicas_count < 0 ? check_cancel(img, topic, c->partition, reason)
+                                                : check_target(img, p, c, reason);
     if (err == ERR_NONE && removes_unseen(img, p, c))
         return apply_refuse(
             reason, ERR_INVALID_REPLICA_ASSIGNMENT,
@@ -254,17 +270,14 @@ static void begin(struct apply *a, struct uuid topic_id, const struct alter_reas
     memcpy(edited->removing, removing.items, (size_t)removing.count * sizeof(*edited->removing));
 }
 
-/* If a new replica leads already, and the old ones are in sync, the move back has a handover. */
 static void cancel(struct apply *a, struct uuid topic_id, int32_t index)
 {
-    const struct image_partition *p =
-        &image_find_topic_by_id(a->m->img, topic_id)->partitions[index];
+    const struct image_topic *topic = image_find_topic_by_id(a->m->img, topic_id);
+    const struct image_partition *p = &topic->partitions[index];
     struct ids old = ids_without(p->replicas, p->replicas_count, p->adding, p->adding_count);
     struct alter_reassignment back = {
         .partition = index, .replicas = old.items, .replicas_count = old.count};
-    if (level_of(a->m->img) >= LEVEL_HANDOVERS &&
-        ids_contain(p->adding, p->adding_count, p->leader) &&
-        ids_without(old.items, old.count, p->isr, p->isr_count).count == 0)
+    if (moves_back(a->m->img, topic, index))
         begin(a, topic_id, &back);
     else
         replicas_set(a, topic_id, index, &old);

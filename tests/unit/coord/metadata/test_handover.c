@@ -29,7 +29,7 @@ static void begin(struct kit *k, int level)
 {
     kit_init(k);
     kit_level(k, level);
-    kit_brokers(k, 5);
+    kit_brokers(k, 6);
     assert_int_equal(kit_topic_on(k, "t", "2", IDS(1, 2, 3), 3), ERR_NONE);
     MOVE(k, 2, 1, 3);
 }
@@ -123,6 +123,27 @@ TEST(a_canceled_move_hands_back)
     assert_int_equal(tell(&k, HANDOVER_READY), ERR_NONE);
     EXPECT(&k, 1, -1, 1, 2, 3);
     kit_deinit(&k);
+}
+
+TEST(a_canceled_move_also_hands_back_beside_slow_old_replicas)
+{
+    for (int32_t slow = 1; slow <= 3; slow += 2) {
+        struct kit k;
+        begin(&k, LEVEL_NOW);
+        MOVE(&k, 4, 5, 6);
+        assert_int_equal(kit_isr(&k, "t", IDS(1, 2, 3, 4, 5), 5), ERR_NONE);
+        for (int32_t id = 1; id <= slow; id++) {
+            struct demote_broker c = {kit_broker(id), {.kind = DEMOTION_SLOW}};
+            assert_int_equal(KIT_RUN(&k, demote_broker, &c), ERR_NONE);
+        }
+        assert_int_equal(tell(&k, HANDOVER_READY), ERR_NONE);
+        move(&k, NULL, -1);
+        EXPECT(&k, 4, -1, 2, 1, 3, 4, 5, 6);
+        assert_int_equal(kit_isr(&k, "t", IDS(1, 2, 3, 4, 5), 5), ERR_NONE);
+        assert_int_equal(tell(&k, HANDOVER_READY), ERR_NONE);
+        EXPECT(&k, 2, -1, 2, 1, 3);
+        kit_deinit(&k);
+    }
 }
 
 enum successor { FOLLOWS, IS_SILENT, HANGS };
