@@ -185,14 +185,14 @@ void balance_init(struct balance *b, const struct image *img, const struct balan
         int32_t id = (*broker)->node_id;
         bool drained = drain_is_wanted(img, id), active = image_broker_active(img, id) && !drained;
         bool cordoned = takes_none(img, id);
+        bool cannot_write = broker_whole_demotion(img, id) == DEMOTION_STUCK;
         struct load l = {.node_id = id,
                          .rack = (*broker)->rack,
                          .active = active,
                          .drained = drained,
                          .cordoned = cordoned,
                          .takes = active && !cordoned,
-                         .can_take =
-                             active && !cordon_is_whole(img, id) && !broker_is_stuck(img, id)};
+                         .can_take = active && !cordon_is_whole(img, id) && !cannot_write};
         vec_push(&b->loads, l);
     }
     for (int32_t t = 0; t < img->topics_count; t++) {
@@ -397,12 +397,12 @@ static int64_t bytes_least(const struct balance *b)
     return MAX(total / MAX(active, (int64_t)1) / 10, BYTES_MIN);
 }
 
-/* The active broker with the most bytes. NULL: no broker is active. */
+/* The broker with the most bytes that may get replicas, as it does in an exchange, or NULL. */
 static struct load *fullest(const struct balance *b)
 {
     struct load *found = NULL;
     FOR_EACH (l, b->loads.items, b->loads.count) {
-        if (l->active && (found == NULL || l->bytes > found->bytes))
+        if (l->takes && (found == NULL || l->bytes > found->bytes))
             found = l;
     }
     return found;
@@ -426,7 +426,7 @@ static bool exchange_one(struct balance *b)
     struct load *from = fullest(b);
     int64_t least = bytes_least(b);
     FOR_EACH (to, b->loads.items, b->loads.count) {
-        int64_t gap = to->takes && from->takes ? from->bytes - to->bytes : 0;
+        int64_t gap = to->takes ? from->bytes - to->bytes : 0;
         if (gap <= least)
             continue;
         struct piece small = piece_find(b, to, from, 0);

@@ -11,7 +11,7 @@ struct load {
     bool drained;
     bool cordoned; /* or demoted */
     bool takes;    /* may get replicas: active, not cordoned, and copies to it make progress */
-    bool can_take; /* the same, but it may be slow or unreached */
+    bool can_take; /* the same, but it may be slow or unreached, or have a stuck folder */
     bool waited;   /* not active, but has partitions that balancing waits for */
     int64_t replicas;
     int64_t leaders; /* preferred leaderships */

@@ -487,13 +487,15 @@ static void probe(struct session *s, int64_t now_ms, struct controller_effects *
     vec_push(&fx->probes, s->node_id);
 }
 
-static bool can_return(const struct image *img, const struct image_partition *p)
+static bool can_return(const struct image *img, const struct image_topic *topic, int32_t index)
 {
+    const struct image_partition *p = &topic->partitions[index];
     int32_t preferred = p->replicas[0];
     /* The partition may have no leader although a member of its ISR is active. Then that replica
      * failed. */
     return p->leader >= 0 && p->leader != preferred && image_replica_able(img, p, preferred) &&
-           !broker_is_demoted(img, preferred) && ids_contain(p->isr, p->isr_count, preferred);
+           demotion_of(img, topic->id, index, preferred) == DEMOTION_NONE &&
+           ids_contain(p->isr, p->isr_count, preferred);
 }
 
 static void rebalance(const struct image *img, struct controller_effects *fx)
@@ -501,7 +503,7 @@ static void rebalance(const struct image *img, struct controller_effects *fx)
     VEC(struct command_partition) list = {0};
     FOR_EACH (topic, img->topics, img->topics_count) {
         for (int32_t i = 0; i < (*topic)->partitions_count; i++) {
-            if (list.count < REBALANCE_MAX && can_return(img, &(*topic)->partitions[i]))
+            if (list.count < REBALANCE_MAX && can_return(img, *topic, i))
                 vec_push(&list, ((struct command_partition){(*topic)->name, i}));
         }
     }

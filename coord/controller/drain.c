@@ -3,6 +3,7 @@
 
 #include "coord/controller/balance_internal.h"
 #include "coord/image/cordon.h"
+#include "coord/image/demotion.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/level.h"
 #include "coord/image/topic_name.h"
@@ -127,14 +128,15 @@ static bool shares_rack(const struct drain *d, const struct image_partition *p,
 
 /* A broker that the partition's move would leave, and that can keep its replica instead. Below
  * LEVEL_WHOLE_MOVES, such a move would end before its other replicas are in sync. */
-static struct load *keeper_find(struct drain *d, const struct image_partition *p, int32_t id,
+static struct load *keeper_find(struct drain *d, const struct image_topic *topic, int32_t id,
                                 const struct balance_move *m)
 {
     struct balance *b = &d->b;
+    const struct image_partition *p = &topic->partitions[m->partition];
     struct load *best = NULL;
     FOR_EACH (l, b->loads.items, b->loads.count)
         if (l->can_take && ids_contain(p->removing, p->removing_count, l->node_id) &&
-            ids_contain(p->isr, p->isr_count, l->node_id) &&
+            !replica_is_behind(b->img, topic, m->partition, l->node_id) &&
             !ids_contain(m->replicas, m->replicas_count, l->node_id) &&
             (best == NULL || shares_rack(d, p, m, id, best)))
             best = l;
@@ -142,27 +144,28 @@ static struct load *keeper_find(struct drain *d, const struct image_partition *p
 }
 
 /* Chooses the broker that gets a replica in place of a drained one. Brokers on a rack without a
- * replica come first, then those that are not demoted, then those with the fewest replicas. */
+ * replica come first, then those that are not demoted, then those with the fewest replicas. In a
+ * rebuild, a broker that is not demoted comes before a rack. */
 static struct load *drain_target(struct drain *d, int32_t t, int32_t id,
                                  const struct balance_move *m)
 {
     struct balance *b = &d->b;
     const struct image_partition *p = &b->img->topics[t]->partitions[m->partition];
     struct load *best = NULL;
+    int best_rank = 0, demotion_weight = d->unasked ? 4 : 1;
     FOR_EACH (l, b->loads.items, b->loads.count) {
-        if (!(d->unasked ? l->takes : l->can_take) ||
-            ids_contain(p->replicas, p->replicas_count, l->node_id) ||
+        if (!l->can_take || ids_contain(p->replicas, p->replicas_count, l->node_id) ||
             ids_contain(m->replicas, m->replicas_count, l->node_id) ||
             (d->unasked && !balance_has_room(b, t, m->partition, l)))
             continue;
-        bool better =
-            best == NULL || (l->takes != best->takes ? l->takes : l->replicas < best->replicas);
-        if (best != NULL && shares_rack(d, p, m, id, l) != shares_rack(d, p, m, id, best))
-            better = !shares_rack(d, p, m, id, l);
-        if (better)
+        int rank = 2 * shares_rack(d, p, m, id, l) + demotion_weight * !l->takes;
+        if (best == NULL || rank < best_rank ||
+            (rank == best_rank && l->replicas < best->replicas)) {
             best = l;
+            best_rank = rank;
+        }
     }
-    return best != NULL ? best : keeper_find(d, p, id, m);
+    return best != NULL ? best : keeper_find(d, b->img->topics[t], id, m);
 }
 
 /* A move that only waits, for an old replica or for the broker of a new one, copies nothing. */

@@ -5,7 +5,6 @@
 
 #include "coord/image/demotion.h"
 #include "coord/image/image_internal.h"
-#include "coord/image/level.h"
 #include "proto/base/order.h"
 
 void laggards_deinit(struct laggards *l)
@@ -16,9 +15,18 @@ void laggards_deinit(struct laggards *l)
 
 ORDER_BY_TWO(by_partition, struct laggard, topic_id, partition)
 
-/* Adds up how much the replicas that are not in sync have. Each broker reports the size of its own
+static int behind_count(const struct image *img, const struct image_topic *topic, int32_t index,
+                        const int32_t *among, int count)
+{
+    int behind = 0;
+    FOR_EACH (id, among, count)
+        behind += replica_is_behind(img, topic, index, *id);
+    return behind;
+}
+
+/* Adds up how much the replicas that are behind have. Each broker reports the size of its own
  * replica. */
-static void measure(struct laggard *l, const struct image_topic *topic,
+static void measure(struct laggard *l, const struct image *img, const struct image_topic *topic,
                     const struct balance_sizes *sizes)
 {
     const struct image_partition *p = &topic->partitions[l->partition];
@@ -31,19 +39,12 @@ static void measure(struct laggard *l, const struct image_topic *topic,
             continue;
         if (s->node_id == p->leader)
             whole = s->bytes;
-        else if (!ids_contain(p->isr, p->isr_count, s->node_id))
+        else if (replica_is_behind(img, topic, l->partition, s->node_id))
             l->copied += s->bytes;
     }
+    int behind = behind_count(img, topic, l->partition, p->replicas, p->replicas_count);
     if (whole >= 0)
-        l->missing = whole * (p->replicas_count - p->isr_count) - l->copied;
-}
-
-static bool awaits_records(const struct image_partition *p)
-{
-    FOR_EACH (id, p->adding, p->adding_count)
-        if (!ids_contain(p->isr, p->isr_count, *id))
-            return true;
-    return false;
+        l->missing = whole * behind - l->copied;
 }
 
 /* Only copied bytes count as progress. When a leader deletes old records, fewer bytes are missing,
@@ -64,9 +65,7 @@ static void compare(struct laggard *now, const struct laggard *before)
 bool laggards_is_behind(const struct image *img, const struct image_topic *topic, int32_t index)
 {
     const struct image_partition *p = &topic->partitions[index];
-    uint32_t reserve =
-        level_of(img) >= LEVEL_MILD_DEMOTIONS ? partition_in_reserve(img, topic, index) : 0;
-    return p->leader < 0 || p->isr_count + __builtin_popcount(reserve) < p->replicas_count;
+    return p->leader < 0 || behind_count(img, topic, index, p->replicas, p->replicas_count) > 0;
 }
 
 void laggards_look(struct laggards *l, const struct image *img, const struct balance_sizes *sizes,
@@ -85,14 +84,15 @@ void laggards_look(struct laggards *l, const struct image *img, const struct bal
                                   .missing = INT64_MAX,
                                   .since_ms = now_ms};
             if (p->adding_count > 0)
-                measure(&now, *topic, sizes);
+                measure(&now, img, *topic, sizes);
             const struct laggard *before =
                 l->list.count > 0
                     ? bsearch(&now, l->list.items, l->list.count, sizeof(now), by_partition)
                     : NULL;
             if (before != NULL)
                 compare(&now, before);
-            if (!awaits_records(p)) /* the wait for an old replica is no fault of a new one */
+            /* The wait for an old replica is no fault of a new one. */
+            if (behind_count(img, *topic, i, p->adding, p->adding_count) == 0)
                 now.arrived_ms = now_ms;
             vec_push(&next.list, now);
             if (now_ms - now.since_ms >= patience_ms)

@@ -19,7 +19,7 @@ struct laggard {
     struct uuid topic_id;
     int32_t partition;
     int32_t to;         /* its first new replica; -1: the partition does not move */
-    int64_t copied;     /* while it moves: bytes on replicas that are not in sync */
+    int64_t copied;     /* while it moves: bytes on replicas that are behind */
     int64_t arrived_ms; /* when `copied` last changed, or all new replicas were in sync */
     int64_t missing;    /* fewest bytes that these replicas lacked so far; INT64_MAX: not known */
     int64_t since_ms;   /* since when it is behind without progress */

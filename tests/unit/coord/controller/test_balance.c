@@ -1,6 +1,8 @@
 /* Balancing: which replicas move when a broker joins, and which do not. */
 #include "balance_kit.h"
 
+#include "coord/image/demotion.h"
+
 static void assign(struct kit *k, const struct balance_move *m)
 {
     struct balance_move copy = *m;
@@ -161,6 +163,26 @@ TEST(bytes_become_even_too)
         assert_int_equal(replicas_at(kit_image(&k), id, false), 6);
         assert_int_equal(bytes_at(&k, &sizes, id), 24 * GB);
     }
+    vec_deinit(&sizes.list);
+    kit_deinit(&k);
+}
+
+TEST(a_demoted_broker_with_the_most_bytes_keeps_no_others_uneven)
+{
+    static const int64_t BYTES[] = {10 * GB, 9 * GB, GB};
+    struct kit k;
+    struct balance_sizes sizes = {0};
+    kit_init(&k);
+    kit_level(&k, LEVEL_NOW);
+    kit_brokers(&k, 3);
+    assert_int_equal(kit_topic(&k, "a", 24, 1), ERR_NONE);
+    for (int32_t i = 0; i < 24; i++)
+        size_add(&k, "a", i, BYTES[kit_partition(&k, "a", i)->leader - 1], &sizes);
+    struct demote_broker slow = {kit_broker(1), {.kind = DEMOTION_SLOW}};
+    assert_int_equal(KIT_RUN(&k, demote_broker, &slow), ERR_NONE);
+    run_sized(&k, &sizes);
+    assert_int_equal(bytes_at(&k, &sizes, 2), 40 * GB);
+    assert_int_equal(bytes_at(&k, &sizes, 3), 40 * GB);
     vec_deinit(&sizes.list);
     kit_deinit(&k);
 }

@@ -1,4 +1,5 @@
 /* The sessions of brokers. */
+#include "coord/image/demotion.h"
 #include "tests/unit/coord/controller/controller_kit.h"
 
 static void lose(struct bench *b, uint64_t connection)
@@ -329,6 +330,28 @@ TEST(leaderships_return_to_the_preferred_replicas)
         tick(&b, 100);
     }
     assert_int_equal(kit_partition(&b.k, "t", 0)->leader, 1);
+    bench_deinit(&b);
+}
+
+TEST(leaderships_return_to_the_good_folder_of_a_demoted_broker)
+{
+    struct bench b;
+    bench_init(&b);
+    kit_level(&b.k, LEVEL_NOW);
+    join(&b, 1, 1, 11);
+    join(&b, 2, 1, 12);
+    kit_topic_on(&b.k, "t", "1", IDS(1, 2), 2);
+    KIT_FENCE(&b.k, 1);
+    join(&b, 1, 1, 11);
+    assert_int_equal(kit_isr(&b.k, "t", IDS(2, 1), 2), ERR_NONE);
+    struct demote_broker c = {kit_broker(1), {.kind = DEMOTION_STUCK, .partitions = SLICE("")}};
+    assert_int_equal(KIT_RUN(&b.k, demote_broker, &c), ERR_NONE);
+    for (int i = 0; i < 3100 && kit_partition(&b.k, "t", 0)->successor < 0; i++) {
+        hello(&b, 1, 1, 11);
+        hello(&b, 2, 1, 12);
+        tick(&b, 100);
+    }
+    assert_int_equal(kit_partition(&b.k, "t", 0)->successor, 1);
     bench_deinit(&b);
 }
 

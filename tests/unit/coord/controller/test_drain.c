@@ -235,6 +235,39 @@ TEST(a_slow_broker_takes_the_replicas_that_no_other_can)
     end(&k, c);
 }
 
+TEST(a_broker_with_one_full_folder_takes_the_replicas_that_no_other_can)
+{
+    struct kit k;
+    struct controller *c = begin(&k, 4);
+    struct demote_broker full = {kit_broker(4), {.kind = DEMOTION_STUCK, .partitions = SLICE("")}};
+    assert_int_equal(KIT_RUN(&k, demote_broker, &full), ERR_NONE);
+    set_broker(&k, 1, BROKER_DRAIN, SLICE("true"));
+    drain_looks(&k, c, 1000050);
+    assert_int_equal(drain_left(kit_image(&k), 1), 0);
+    end(&k, c);
+}
+
+TEST(a_slow_broker_keeps_the_replica_that_was_moving_to_a_drained_one)
+{
+    struct kit k;
+    kit_init(&k);
+    kit_level(&k, LEVEL_NOW);
+    kit_brokers(&k, 4);
+    assert_int_equal(kit_topic_on(&k, "t", "2", IDS(2, 3, 1), 3), ERR_NONE);
+    demotion_set(&k, 1, DEMOTION_SLOW);
+    struct alter_reassignment move = {
+        .topic = SLICE("t"), .replicas = (int32_t[]){2, 3, 4}, .replicas_count = 3};
+    assert_int_equal(KIT_RUN(&k, alter_reassignment, &move), ERR_NONE);
+    assert_int_equal(KIT_FENCE(&k, 4), ERR_NONE);
+    set_broker(&k, 4, BROKER_DRAIN, SLICE("true"));
+    struct controller *c = controller_begin(&k);
+    look(&k, c, 1000050);
+    const struct image_partition *p = kit_partition(&k, "t", 0);
+    assert_ids(p->replicas, p->replicas_count, 2, 3, 1);
+    controller_free(c);
+    kit_deinit(&k);
+}
+
 /* Moves that begin to copy, or still do. */
 static int copies_under_way(struct kit *k)
 {

@@ -3,6 +3,7 @@
 
 #include "coord/controller/laggards.h"
 #include "coord/controller/report.h"
+#include "coord/image/demotion.h"
 
 #define PATIENCE_MS 1000
 
@@ -195,6 +196,34 @@ TEST(what_copies_is_not_stuck_however_long_it_takes)
     laggards_look(&l, kit_image(&k), &sizes, PATIENCE_MS, now_ms + PATIENCE_MS + 1);
     assert_int_equal(l.list.count, 0);
     assert_int_equal(l.stuck.count, 0);
+    laggards_deinit(&l);
+    vec_deinit(&sizes.list);
+    kit_deinit(&k);
+}
+
+TEST(a_slow_replica_that_follows_hides_no_new_one_that_gets_nothing)
+{
+    struct kit k;
+    struct laggards l = {0};
+    struct balance_sizes sizes = {0};
+    kit_init(&k);
+    kit_level(&k, LEVEL_NOW);
+    kit_brokers(&k, 4);
+    assert_int_equal(kit_topic_on(&k, "a", "2", IDS(1, 2, 3), 3), ERR_NONE);
+    struct demote_broker slow = {kit_broker(3), {.kind = DEMOTION_SLOW}};
+    assert_int_equal(KIT_RUN(&k, demote_broker, &slow), ERR_NONE);
+    struct alter_reassignment move = {
+        .topic = SLICE("a"), .replicas = (int32_t[]){4, 2, 3}, .replicas_count = 3};
+    assert_int_equal(KIT_RUN(&k, alter_reassignment, &move), ERR_NONE);
+    for (int64_t now_ms = 0; now_ms <= PATIENCE_MS; now_ms += PATIENCE_MS / 10) {
+        sizes_of_move(&k, "a", GB + now_ms, 0, &sizes);
+        struct balance_size follows = sizes.list.items[0];
+        follows.node_id = 3;
+        vec_push(&sizes.list, follows);
+        laggards_look(&l, kit_image(&k), &sizes, PATIENCE_MS, now_ms);
+    }
+    assert_int_equal(l.stuck.count, 1);
+    assert_int_equal(l.stuck.items[0].epoch, STUCK_DEAD);
     laggards_deinit(&l);
     vec_deinit(&sizes.list);
     kit_deinit(&k);

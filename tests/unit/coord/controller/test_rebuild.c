@@ -96,6 +96,16 @@ KIT_TEST(lost_broker_is_emptied_after_the_time_and_filled_on_return)
     assert_in_range(held(w, 1), 17, 19);
 }
 
+KIT_TEST(slow_broker_gets_the_copies_that_no_other_can_take)
+{
+    struct world *w = *state = one_down("----", LOST_MS);
+    struct demote_broker slow = {kit_broker(4), {.kind = DEMOTION_SLOW}};
+    assert_int_equal(KIT_RUN(&w->k, demote_broker, &slow), ERR_NONE);
+    pass(w, LOST_MS + 20000);
+    assert_int_equal(held(w, 1), 0);
+    assert_int_equal(held(w, 4), 24);
+}
+
 KIT_TEST(new_moves_of_partitions_that_were_stuck_count_and_stay)
 {
     struct world *w = *state = one_down("------------", LOST_MS);
