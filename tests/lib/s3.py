@@ -183,10 +183,10 @@ class Web(http.server.ThreadingHTTPServer):
     """A web server on loopback. answer(request) returns a Message."""
     request_queue_size = 128
 
-    def __init__(self, answer, certificate=None):
-        super().__init__(("127.0.0.1", 0), Handler)
+    def __init__(self, answer, certificate=None, host="127.0.0.1"):
+        super().__init__((host, 0), Handler)
         self.answer = answer
-        self.endpoint = f"http{'s' if certificate else ''}://127.0.0.1:{self.server_port}"
+        self.endpoint = f"http{'s' if certificate else ''}://{host}:{self.server_port}"
         if certificate:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             context.load_cert_chain(certificate)

@@ -156,7 +156,6 @@ static int get(struct s3 *s, struct store_call *call)
     struct s3_request r = {.method = "GET",
                            .key = call->key,
                            .range = call->size >= 0 ? range : NULL,
-                           .bytes = call->size >= 0 ? call->size : 0,
                            .take = get_take,
                            .restart = get_restart,
                            .judge = get_judge,

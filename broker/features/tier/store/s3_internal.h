@@ -35,7 +35,6 @@ struct s3_request {
     bool if_absent;    /* If-None-Match */
     const struct store_part *parts;
     int parts_count;
-    int64_t bytes; /* that the answer is expected to have */
     /* As in struct web_request. restart() is called before each attempt. */
     bool (*take)(void *arg, struct web_answer *answer, struct slice piece);
     void (*restart)(void *arg);

@@ -15,14 +15,13 @@
 #include "proto/base/rng.h"
 #include "replication/log/files/fs.h"
 
-#define ATTEMPTS_MAX     5
-#define PAUSE_MS         100 /* at most, after the first attempt; then twice as long */
-#define PAUSE_MAX_MS     5000
-#define PATIENCE         10 /* times the timeout */
-#define TELL_MS          10000
-#define BYTES_PER_MS_MIN 100
-#define SKEW_MS          (4 * 60000) /* some stores allow only five minutes */
-#define PIECE_BYTES      (128 << 10)
+#define ATTEMPTS_MAX 5
+#define PAUSE_MS     100 /* at most, after the first attempt; then twice as long */
+#define PAUSE_MAX_MS 5000
+#define PATIENCE     10 /* times the timeout */
+#define TELL_MS      10000
+#define SKEW_MS      (4 * 60000) /* some stores allow only five minutes */
+#define PIECE_BYTES  (128 << 10)
 
 struct sending {
     struct s3 *s;
@@ -132,7 +131,6 @@ static struct web_answer exchange(struct sending *x, bool fresh)
         .take = r->take,
         .arg = r->arg,
         .silence_ms = s->timeout_ms / 2,
-        .timeout_ms = s->timeout_ms + (r->bytes + x->body_bytes) / BYTES_PER_MS_MIN,
         .fresh = fresh};
     sigv4_sign(
         &(struct sigv4_request){r->method, path, query, web.headers, 8, payload, time, s->region},
