@@ -385,8 +385,9 @@ int reader_turn(struct reader *r, int wait_ms)
     for (size_t i = 0; i < c->nodes.count && status == STATUS_DONE && !r->stopped; i++) {
         struct cluster_node *node = &c->nodes.items[i];
         int rc = waits[i].revents != 0 ? channel_turn(node->stream) : 0;
-        if (rc > 0) {
+        if (rc > 0 || (rc == 0 && (waits[i].revents & POLLIN) != 0)) /* bytes have arrived */
             r->heard_ms = clock_monotonic_ms();
+        if (rc > 0) {
             status = answer_take(r, node->stream);
         } else if (rc < 0 || is_silent(node->stream)) {
             cluster_stream_close(node);
