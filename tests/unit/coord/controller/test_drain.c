@@ -399,11 +399,12 @@ static bool has_last_copy(struct kit *k, int32_t id)
     return has;
 }
 
-/* Three brokers stay. The others join, and are drained at any moment, alive or dead. */
+/* Three brokers stay. The others join, and are drained at any moment, alive or dead. In half of the
+ * seeds, some brokers become slow. */
 TEST(every_drain_ends_whatever_moves_it_meets)
 {
     log_set_level(LOG_LEVEL_WARN);
-    for (uint64_t seed = 1; seed <= 100; seed++) {
+    for (uint64_t seed = 1; seed <= 200; seed++) {
         struct kit k;
         struct rng r;
         rng_init(&r, seed);
@@ -417,6 +418,8 @@ TEST(every_drain_ends_whatever_moves_it_meets)
             for (int steps = (int)rng_below(&r, 12); steps > 0; steps--) {
                 look(&k, c, now_ms += 1000);
                 move_by_chance(&k, &r, brokers);
+                if (seed > 100 && rng_below(&r, 4) == 0)
+                    demotion_set(&k, 1 + (int32_t)rng_below(&r, (uint64_t)brokers), DEMOTION_SLOW);
                 if (rng_below(&r, 4) == 0)
                     finish_moves_but(&k, 1 + (int32_t)rng_below(&r, (uint64_t)brokers));
             }
@@ -428,6 +431,10 @@ TEST(every_drain_ends_whatever_moves_it_meets)
         drain_looks(&k, c, now_ms);
         if (drain_goes_on(kit_image(&k)))
             fail_msg("a drain of seed %d does not end", (int)seed);
+        for (int32_t id = 1; id <= brokers; id++)
+            demotion_set(&k, id, DEMOTION_NONE);
+        finish_moves(&k); /* the handovers of slow leaders */
+        finish_moves(&k);
         end(&k, c);
     }
 }
