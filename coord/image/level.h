@@ -176,6 +176,9 @@
 /* New partitions do not count both the old and the new replicas of a first one that moves. */
 #define LEVEL_RESTING_FACTOR 6
 
+/* A move does not raise the number of replicas that a write needs (min_isr.h). */
+#define LEVEL_RESTING_MINIMUM 6
+
 /* A replica that a move is adding stays so, or goes, if the move is asked for again or changed. */
 #define LEVEL_REPEATED_MOVES 6
 

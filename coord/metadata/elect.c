@@ -35,6 +35,7 @@
 #include "coord/image/best_log.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/level.h"
+#include "coord/image/min_isr.h"
 #include "coord/image/topic_config.h"
 #include "coord/metadata/elect_by_order.h"
 #include "proto/base/check.h"
@@ -101,7 +102,8 @@ void election_init(struct election *e, const struct image *img, const struct ima
                            .topic_id = topic->id,
                            .index = partition,
                            .by_logs = level >= LEVEL_LOGS_COMPARED,
-                           .min_isr = (int)MIN(min_isr, p->replicas_count),
+                           .wanted_isr = (int)min_isr,
+                           .min_isr = min_isr_of(img, min_isr, p->replicas_count, p->adding_count),
                            .leader = p->leader,
                            .successor = p->successor};
     e->unclean_allowed =
@@ -245,7 +247,7 @@ static void prune(struct election *e, bool all)
         if (all ? election_is_able(e, id) : !election_has(&e->unsure, id))
             election_add(&kept, id);
     }
-    struct isr_facts facts = {e->img, e->p, e->topic_id, e->index, e->leader, e->min_isr};
+    struct isr_facts facts = {e->img, e->p, e->topic_id, e->index, e->leader, e->wanted_isr};
     if (all)
         kept.count = demotion_thin_out(&facts, kept.items, kept.count);
     election_set_isr(e, kept.items, kept.count);

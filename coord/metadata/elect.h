@@ -35,8 +35,9 @@ struct election {
     const struct image_topic *topic;
     struct uuid topic_id;
     int32_t index;
-    bool by_logs; /* the cluster has LEVEL_LOGS_COMPARED */
-    int min_isr;
+    bool by_logs;   /* the cluster has LEVEL_LOGS_COMPARED */
+    int wanted_isr; /* min.insync.replicas */
+    int min_isr;    /* what a commit needs of them now (../image/min_isr.h) */
     bool unclean_allowed;
     int32_t leader;
     int32_t successor;      /* metadata_handover.c; it is stored only while it may take over */

@@ -327,8 +327,11 @@ enum error_code apply_alter_resource(struct apply *a, const struct alter_resourc
     }
     image_put_resource(apply_image(a), c->kind, c->name, s.configs, s.count);
     apply_changed(a, (struct change){.kind = CHANGE_RESOURCE, .number = c->kind, .key = c->name});
-    for (int32_t i = 0; c->kind == RESOURCE_FEATURE && i < a->m->img->topics_count; i++)
-        reassignments_settle(a, a->m->img->topics[i]->id);
+    /* A new level may end moves, and may leave no replica eligible. */
+    bool has_new_rules =
+        c->kind == RESOURCE_FEATURE && level_of(a->m->img) >= LEVEL_REPLACING_MOVES;
+    for (int32_t i = 0; has_new_rules && i < a->m->img->topics_count; i++)
+        topic_reconsider(a, a->m->img->topics[i]->id);
     return ERR_NONE;
 }
 

@@ -13,6 +13,7 @@
 #include "coord/image/cordon.h"
 #include "coord/image/demotion.h"
 #include "coord/image/level.h"
+#include "coord/image/min_isr.h"
 #include "coord/image/move_end.h"
 #include "coord/metadata/elect.h"
 #include "coord/metadata/metadata_internal.h"
@@ -150,10 +151,10 @@ enum error_code metadata_check_alter_reassignment(const struct image *img,
     return err;
 }
 
-/* Replaces the replicas and elects a leader among them. Pointers into the image are invalid
- * afterwards. */
+/* Replaces the replicas and elects a leader among them. The caller then marks `adding_count` of
+ * them as new. Pointers into the image are invalid afterwards. */
 static void replicas_set(struct apply *a, struct uuid topic_id, int32_t index,
-                         const struct ids *replicas)
+                         const struct ids *replicas, int adding_count)
 {
     struct image_topic *topic = image_edit_topic(apply_image(a), topic_id);
     struct image_partition *p = &topic->partitions[index];
@@ -166,6 +167,7 @@ static void replicas_set(struct apply *a, struct uuid topic_id, int32_t index,
     placement_count(&a->m->placed, p, 1, 1);
     struct election e;
     election_init(&e, a->m->img, topic, index);
+    e.min_isr = min_isr_of(e.img, e.wanted_isr, replicas->count, adding_count);
     election_set_isr(&e, p->isr, p->isr_count);
     e.bump_leader_epoch = removed.count > 0 && !MUTANT(MUTANT_MOVE_KEEPS_EPOCH);
     election_run(&e);
@@ -196,14 +198,14 @@ void reassignment_settle(struct apply *a, struct uuid topic_id, int32_t index)
     struct election e;
     election_init(&e, a->m->img, topic, index);
     if (MUTANT(MUTANT_MOVE_ENDS_EARLY) ? isr.count == 0
-                                       : !move_may_end(e.img, p, e.min_isr, surely_in_sync(p)))
+                                       : !move_may_end(e.img, p, e.wanted_isr, surely_in_sync(p)))
         return;
     e.successor = election_first_able(&e, isr.items, isr.count);
     if (image_leader_moves_away(p) && e.successor >= 0 && handover_is_possible(&e) &&
         !MUTANT(MUTANT_MOVE_WITHOUT_HANDOVER))
         partition_store_changed(a, &e, topic_id, index);
     else
-        replicas_set(a, topic_id, index, &target);
+        replicas_set(a, topic_id, index, &target, 0);
 }
 
 void reassignments_settle(struct apply *a, struct uuid topic_id)
@@ -260,7 +262,7 @@ static void begin(struct apply *a, struct uuid topic_id, const struct alter_reas
     struct ids all = ids_without(c->replicas, c->replicas_count, NULL, 0);
     for (int i = 0; i < removing.count; i++)
         all.items[all.count++] = removing.items[i];
-    replicas_set(a, topic_id, c->partition, &all);
+    replicas_set(a, topic_id, c->partition, &all, adding.count);
 
     struct image_partition *edited =
         &image_edit_topic(apply_image(a), topic_id)->partitions[c->partition];
@@ -280,7 +282,7 @@ static void cancel(struct apply *a, struct uuid topic_id, int32_t index)
     if (moves_back(a->m->img, topic, index))
         begin(a, topic_id, &back);
     else
-        replicas_set(a, topic_id, index, &old);
+        replicas_set(a, topic_id, index, &old, 0);
 }
 
 enum error_code apply_alter_reassignment(struct apply *a, const struct alter_reassignment *c)

@@ -4,6 +4,7 @@
 
 #include "coord/image/best_log.h"
 #include "coord/image/demotion.h"
+#include "coord/image/min_isr.h"
 #include "coord/image/topic_config.h"
 #include "tests/sim/journaling.h"
 #include "tests/sim/node.h"
@@ -287,6 +288,8 @@ void replica_apply(struct sim *s, struct replica *r, const struct image *img)
     r->hosts = true;
     state_of(p, n, &state);
     state.absent = partition_absent(img, topic, r->index);
+    config.min_insync_replicas =
+        min_isr_of(img, config.min_insync_replicas, p->replicas_count, p->adding_count);
     open_again(s, r, &config, &state);
     if (r->offline || disk_stopped(s->nodes[n].disk))
         return;

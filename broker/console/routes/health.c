@@ -5,6 +5,7 @@
 
 #include "broker/console/put.h"
 #include "coord/image/cordon.h"
+#include "coord/image/min_isr.h"
 #include "coord/image/offline.h"
 #include "coord/image/topic_config.h"
 #include "proto/base/ids.h"
@@ -94,7 +95,9 @@ static void topic_count(struct queue_stats *n, const struct image *img,
         n->of[HEALTH_MOVING] += h != HEALTH_MOVING && health_is_moving(p);
         if (h == HEALTH_BEHIND && min_isr == 0)
             min_isr = topic_config_number(img, topic, "min.insync.replicas", NULL);
-        n->unwritable += h == HEALTH_BEHIND && p->isr_count < min_isr;
+        n->unwritable +=
+            h == HEALTH_BEHIND &&
+            p->isr_count < min_isr_of(img, min_isr, p->replicas_count, p->adding_count);
         if (h == HEALTH_OFFLINE && n->example.size == 0) {
             int32_t index = (int32_t)(p - topic->partitions);
             buffer_printf(&n->example, SLICE_FMT "-%d: ", SLICE_ARG(topic->name), index);

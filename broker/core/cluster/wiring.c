@@ -20,6 +20,7 @@
 #include "coord/image/image_diff.h"
 #include "coord/image/image_tier.h"
 #include "coord/image/level.h"
+#include "coord/image/min_isr.h"
 #include "coord/image/queue_holds.h"
 #include "coord/metadata/command.h"
 #include "proto/base/backoff.h"
@@ -150,6 +151,7 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
     int64_t wall_ms = topic->mirror != NULL || undeleted ? self_wall_ms(w->parts.self) : 0;
     if (topic->configs_count > 0)
         topic_partition_config(w->parts.config, img, topic, &config);
+    int32_t min_isr = config.min_insync_replicas;
     fetchers_note_topic(w->parts.fetchers, before, topic);
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const struct image_partition *p = &topic->partitions[i];
@@ -173,6 +175,7 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
         state.undeleted.markers =
             image_missed_markers(img, topic->id, i, &state.undeleted.markers_count);
         const struct image_share *queue = queue_holds_find(&w->queue_holds, topic->id, i);
+        config.min_insync_replicas = min_isr_of(img, min_isr, p->replicas_count, p->adding_count);
         config.queue_holds = queue != NULL;
         config.queue_offset = queue != NULL ? queue->start_offset : 0;
         enum error_code err = replicas_apply(replicas, topic->name, topic->id, i, &state, &config);

@@ -3,6 +3,7 @@
 
 #include "coord/image/demotion.h"
 #include "coord/image/image_deleted.h"
+#include "coord/image/min_isr.h"
 #include "coord/image/move_end.h"
 #include "coord/image/offline.h"
 #include "proto/base/ids.h"
@@ -135,7 +136,8 @@ static void minimum_tell(struct why *w, const struct why_span *s)
     int few = 0, never = 0;
     FOR_EACH (p, s->topic->partitions + s->first, s->end - s->first) {
         never += p->replicas_count < minimum;
-        few += p->leader >= 0 && p->isr_count < MIN(minimum, p->replicas_count);
+        few += p->leader >= 0 &&
+               p->isr_count < min_isr_of(w->img, minimum, p->replicas_count, p->adding_count);
     }
     if (never > 0)
         why_say(w, WHY_FACT,

@@ -13,6 +13,7 @@ from messages import ask
 from millrace_cluster import until
 from model import HANGS_IN_CHANGES, HANGS_NEVER, MODEL, MS
 from raw import api
+from raw.records import batch
 
 PARTITIONS = 6
 
@@ -44,6 +45,23 @@ def test_a_node_that_does_not_know_a_drain_yet_cancels_it(make_cluster):
         cluster.disk(node).sync_ns = MS
     time.sleep(30)
     assert carried(cluster, topic, 4) == 6
+
+
+def test_a_move_stops_no_writes_to_fewer_replicas_than_min_insync_replicas(cluster):
+    old = cluster.controller()
+    new = min(set(cluster.ids()) - {old})
+    topic = cluster.create_on("alone", [old], min_insync_replicas="2")
+    records = batch([bytes(500_000)])
+    with cluster.connect(old) as conn:
+        for _ in range(4):
+            assert api.produce(conn, topic, records, acks=-1).error == 0
+        MODEL.links[old][new].bytes_per_s = 250_000
+        subprocess.run([BINARY, "move", "start", "alone:0", "--to", str(new), "--yes",
+                        "-b", cluster.address(old)], check=True)
+        time.sleep(1)
+        assert new not in cluster.partition(topic, node=old).isr
+        assert api.produce(conn, topic, batch([b"meanwhile"]), acks=-1).error == 0
+    until(lambda: list(cluster.partition(topic, node=old).replicas) == [new], 30, "the move's end")
 
 
 def test_c61_drained_broker_gives_everything_away_under_load_and_goes(cluster):

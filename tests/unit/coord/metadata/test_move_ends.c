@@ -1,7 +1,9 @@
 /* When a move ends beside replicas that are not in sync. */
 #include "coord/image/demotion.h"
 #include "coord/image/image_resources.h"
+#include "coord/image/min_isr.h"
 #include "coord/image/move_end.h"
+#include "proto/base/rng.h"
 #include "proto/handover.h"
 #include "tests/unit/coord/metadata/metadata_kit.h"
 
@@ -73,6 +75,77 @@ TEST(a_move_that_waits_for_a_stuck_replica_ends_with_the_upgrade)
     assert_ids(partition(&k)->replicas, partition(&k)->replicas_count, 1, 2, 4);
     assert_ids(partition(&k)->isr, partition(&k)->isr_count, 1, 4);
     kit_deinit(&k);
+}
+
+/* The only old replica commits alone, so a new one that has left the ISR lacks records. */
+TEST(a_new_replica_is_not_eligible_beside_fewer_old_ones_than_min_insync_replicas)
+{
+    for (int level = LEVEL_DEMOTIONS; level <= LEVEL_NOW; level++) {
+        struct kit k;
+        begin(&k, level, "2", 1);
+        move(&k, IDS(2, 3), 2);
+        assert_int_equal(kit_isr(&k, "t", IDS(1, 2), 2), ERR_NONE);
+        assert_int_equal(KIT_FENCE(&k, 2), ERR_NONE);
+        assert_int_equal(partition(&k)->elr_count, level < LEVEL_RESTING_MINIMUM);
+        struct command_config_op op = {SLICE(LEVEL_FEATURE), CONFIG_SET, SLICE("6")};
+        struct alter_resource c = {
+            .kind = RESOURCE_FEATURE, .name = FEATURES_RESOURCE, .ops = &op, .ops_count = 1};
+        assert_int_equal(KIT_RUN(&k, alter_resource, &c), ERR_NONE);
+        assert_int_equal(partition(&k)->elr_count, 0);
+        kit_deinit(&k);
+    }
+}
+
+/* The command may be refused. */
+static void step_by_chance(struct kit *k, struct rng *r)
+{
+    const struct image_partition *p = partition(k);
+    int32_t id = 1 + (int32_t)rng_below(r, BROKERS), ids[BROKERS];
+    int count = 0;
+    switch (rng_below(r, 6)) {
+    case 0:
+        for (int wanted = (int)rng_below(r, 4); count < wanted; count++)
+            ids[count] = (id + count) % BROKERS + 1;
+        KIT_RUN(k, alter_reassignment,
+                (&(struct alter_reassignment){SLICE("t"), 0, ids, count > 0 ? count : -1, true}));
+        break;
+    case 1:
+        (void)(image_broker_active(kit_image(k), id) ? KIT_FENCE(k, id) : KIT_UNFENCE(k, id));
+        break;
+    case 2:
+        demote(k, id, (int8_t)(rng_below(r, 2) * rng_below(r, DEMOTION_KINDS)));
+        break;
+    default: /* the replica joins the ISR, or leaves it */
+        FOR_EACH (each, p->replicas, p->replicas_count)
+            if (ids_contain(p->isr, p->isr_count, *each) != (*each == id))
+                ids[count++] = *each;
+        if (p->successor >= 0)
+            hand_over(k);
+        else if (p->leader >= 0)
+            kit_isr(k, "t", ids, count);
+    }
+}
+
+TEST(no_replica_is_eligible_while_a_leader_commits_without_it)
+{
+    int eligible = 0;
+    for (uint64_t seed = 1; seed <= 200; seed++) {
+        struct kit k;
+        struct rng r;
+        rng_init(&r, seed);
+        int min_isr = 2 + (int)(seed % 2);
+        begin(&k, LEVEL_NOW, min_isr == 2 ? "2" : "3", 1);
+        for (int step = 0; step < 200; step++) {
+            step_by_chance(&k, &r);
+            const struct image_partition *p = partition(&k);
+            int needed = min_isr_of(kit_image(&k), min_isr, p->replicas_count, p->adding_count);
+            eligible += p->elr_count;
+            if (needed < 1 || (p->leader >= 0 && p->isr_count >= needed && p->elr_count > 0))
+                fail_msg("seed %d, step %d", (int)seed, step);
+        }
+        kit_deinit(&k);
+    }
+    assert_true(eligible > 0);
 }
 
 TEST(a_move_that_waits_for_min_insync_replicas_ends_when_that_is_lowered)
