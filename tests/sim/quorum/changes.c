@@ -8,6 +8,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
+#include "coord/metadata/voters.h"
 #include "tests/sim/quorum/world.h"
 
 #define ROUNDS      2
@@ -15,15 +16,19 @@
 #define ELECTION_MS 3000 /* twelve election timeouts: votes may be split */
 #define RESTED_MS   60000
 
-/* In some seeds, all disks are nearly full while a standby catches up to get its vote. */
-static void room_follow(const struct member *leader)
+static void room_set(bool is_short)
 {
-    const struct raft *raft = leader->up ? &leader->q->raft : NULL;
-    bool promotes =
-        raft != NULL && raft->state == RAFT_LEADER && raft->leader_state.promotee_id != 0;
     FOR_EACH (m, world->members, world->plan.members)
         if (m->up)
-            m->q->io.capacity = promotes && world->seed % 3 == 0 ? 1 : USHRT_MAX;
+            m->q->io.capacity = is_short ? 1 : USHRT_MAX;
+}
+
+/* In some seeds, all disks are nearly full once the new number of voters is stored. */
+static void room_follow(const struct member *leader)
+{
+    struct image *img = leader->up ? quorum_image(leader->q) : NULL;
+    room_set(world->seed % 3 == 0 && voters_wanted(img) == world->voters);
+    image_unref(img);
 }
 
 /* The first message with the chosen change decides when the leader dies, and which nodes receive
@@ -34,7 +39,6 @@ bool change_is_told(const struct member *m, int to, const struct raft_append_ent
     const struct raft *raft = &m->q->raft;
     if (m->id != c->leader)
         return true;
-    room_follow(m);
     if (raft->configuration_uncommitted_index > c->seen) {
         c->seen = raft->configuration_uncommitted_index;
         if (c->skip-- == 0) {
@@ -170,7 +174,10 @@ static bool round_run(void)
     }
     if (c->kill_ms != 0 && leader->up)
         leader_dies(leader);
+    else if (leader == leader_find() && leader->q->status.voters_count != world->voters)
+        fail("there are not %d voters after %d ms", world->voters, CHANGING_MS);
     c->leader = -1;
+    room_set(false);
     return come_to_rest(world->now_ms + RESTED_MS);
 }
 
