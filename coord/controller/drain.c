@@ -127,16 +127,19 @@ static bool shares_rack(const struct drain *d, const struct image_partition *p,
 }
 
 /* A broker that the partition's move would leave, and that can keep its replica instead. Below
- * LEVEL_WHOLE_MOVES, such a move would end before its other replicas are in sync. */
+ * LEVEL_WHOLE_MOVES, such a move would end before its other replicas are in sync. A slow one
+ * outside the ISR may have nothing, so it only replaces a broker that will not come back. */
 static struct load *keeper_find(struct drain *d, const struct image_topic *topic, int32_t id,
                                 const struct balance_move *m)
 {
     struct balance *b = &d->b;
     const struct image_partition *p = &topic->partitions[m->partition];
+    bool leaves = ids_contain(d->leaving.items, (int)d->leaving.count, id);
     struct load *best = NULL;
     FOR_EACH (l, b->loads.items, b->loads.count)
         if (l->can_take && ids_contain(p->removing, p->removing_count, l->node_id) &&
-            !replica_is_behind(b->img, topic, m->partition, l->node_id) &&
+            (leaves ? !replica_is_behind(b->img, topic, m->partition, l->node_id)
+                    : ids_contain(p->isr, p->isr_count, l->node_id)) &&
             !ids_contain(m->replicas, m->replicas_count, l->node_id) &&
             (best == NULL || shares_rack(d, p, m, id, best)))
             best = l;

@@ -268,6 +268,26 @@ TEST(a_slow_broker_keeps_the_replica_that_was_moving_to_a_drained_one)
     kit_deinit(&k);
 }
 
+/* It would count as an old replica, and no other broker would ever take its place. */
+TEST(a_slow_target_that_was_given_up_does_not_replace_the_next_one)
+{
+    struct kit k;
+    kit_init(&k);
+    kit_level(&k, LEVEL_NOW);
+    kit_brokers(&k, 5);
+    assert_int_equal(kit_topic_on(&k, "t", "2", IDS(2, 3, 1), 3), ERR_NONE);
+    demotion_set(&k, 4, DEMOTION_SLOW);
+    set_broker(&k, 1, BROKER_DRAIN, SLICE("true"));
+    for (int32_t id = 4; id <= 5; id++) {
+        struct alter_reassignment move = {
+            .topic = SLICE("t"), .replicas = (int32_t[]){2, 3, id}, .replicas_count = 3};
+        assert_int_equal(KIT_RUN(&k, alter_reassignment, &move), ERR_NONE);
+    }
+    assert_int_equal(KIT_FENCE(&k, 5), ERR_NONE);
+    assert_int_equal(replicas_after_standstill(&k, kit_image(&k)->topics[0]->id), 0);
+    kit_deinit(&k);
+}
+
 /* Moves that begin to copy, or still do. */
 static int copies_under_way(struct kit *k)
 {
