@@ -5,6 +5,7 @@
 
 #include "coord/image/image_internal.h"
 #include "coord/image/level.h"
+#include "coord/image/min_isr.h"
 #include "coord/image/move_end.h"
 #include "coord/image/topic_config.h"
 #include "proto/wire.h"
@@ -171,7 +172,7 @@ static int stays_up_to(const struct isr_facts *f, enum demotion_kind kind, const
     int size = STAYS_UP_TO[kind];
     FOR_EACH (id, isr, count)
         size += kind == DEMOTION_SLOW && demotion_fails_over(f->img, f->topic_id, f->index, *id);
-    return MAX(size, f->min_isr);
+    return MAX(size, min_isr_of(f->img, f->min_isr, f->p->replicas_count, f->p->adding_count));
 }
 
 int demotion_thin_out(const struct isr_facts *f, int32_t *isr, int count)

@@ -96,6 +96,17 @@ TEST(a_new_replica_is_not_eligible_beside_fewer_old_ones_than_min_insync_replica
     }
 }
 
+TEST(a_stuck_new_replica_leaves_the_isr_of_an_old_one_that_commits_alone)
+{
+    struct kit k;
+    begin(&k, LEVEL_NOW, "2", 1);
+    move(&k, IDS(2, 3), 2);
+    assert_int_equal(kit_isr(&k, "t", IDS(1, 2), 2), ERR_NONE);
+    demote(&k, 2, DEMOTION_STUCK);
+    assert_ids(partition(&k)->isr, partition(&k)->isr_count, 1);
+    kit_deinit(&k);
+}
+
 /* The command may be refused. */
 static void step_by_chance(struct kit *k, struct rng *r)
 {
