@@ -75,6 +75,12 @@ static bool is_absent(const struct partition *p, int32_t node_id)
     return false;
 }
 
+bool isr_may_lead_next(const struct partition *p, const struct follower *f)
+{
+    bool may_be_eligible = partition_is_under_min_isr(p) && f->end_offset >= p->high_watermark;
+    return isr_maximal_has(p, f->node_id) || (may_be_eligible && !is_absent(p, f->node_id));
+}
+
 static void follower_init(struct follower *f, int32_t node_id)
 {
     *f = (struct follower){.node_id = node_id,

@@ -20,11 +20,11 @@ int64_t handover_missing(const struct partition *p, const struct follower *f)
     return MAX(end - MAX(f->end_offset, p->high_watermark), (int64_t)0);
 }
 
-static bool is_awaited(const struct partition *p, int32_t node_id)
+static bool is_awaited(const struct partition *p, const struct follower *f)
 {
-    if (node_id == p->node_id || MUTANT(MUTANT_HANDOVER_AWAITS_NOBODY))
+    if (f->node_id == p->node_id || MUTANT(MUTANT_HANDOVER_AWAITS_NOBODY))
         return false;
-    return p->leaving ? isr_maximal_has(p, node_id) : node_id == p->state.successor.node_id;
+    return p->leaving ? isr_may_lead_next(p, f) : f->node_id == p->state.successor.node_id;
 }
 
 static enum handover_verdict judge(struct partition *p, int64_t now_ms)
@@ -32,7 +32,7 @@ static enum handover_verdict judge(struct partition *p, int64_t now_ms)
     struct partition_handover *h = &p->handover;
     int64_t missing = 0;
     FOR_EACH (f, p->followers, p->state.replicas_count)
-        missing += is_awaited(p, f->node_id) ? handover_missing(p, f) : 0;
+        missing += is_awaited(p, f) ? handover_missing(p, f) : 0;
     if (missing < h->missing)
         h->progress_ms = now_ms;
     h->missing = missing;

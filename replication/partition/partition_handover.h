@@ -11,7 +11,8 @@
  *
  * The node may put a handover off: it applies the state without the successor, and later with it.
  *
- * A node that stops waits for the whole ISR, because one command then elects all its successors.
+ * A node that stops waits for every follower that may lead next, because one command then elects
+ * all its successors.
  *
  * Markers and the state of queues are refused like other batches, and their senders try again. A
  * mirror goes on copying, because the successor can fetch the same records from the source.

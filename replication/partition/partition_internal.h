@@ -186,6 +186,8 @@ void isr_shrink(struct partition *p, int64_t now_ms, struct partition_effects *f
 void isr_retry(struct partition *p, int64_t now_ms, struct partition_effects *fx);
 /* Whether a replica is in the committed ISR or in the proposed one. */
 bool isr_maximal_has(const struct partition *p, int32_t node_id);
+/* Whether an election without this leader could choose the follower now, from ISR or ELR. */
+bool isr_may_lead_next(const struct partition *p, const struct follower *f);
 /* Proposes the same ISR with a verdict. No proposal may be unsettled. */
 void isr_propose_verdict(struct partition *p, enum handover_verdict verdict, int64_t now_ms,
                          struct partition_effects *fx);

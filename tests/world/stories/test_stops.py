@@ -37,6 +37,28 @@ def test_c11_stop_hands_nothing_to_a_follower_that_lacks_records(cluster):
     assert [v for b in batches(found.records) for v in b.values()] == kept
 
 
+@pytest.mark.parametrize("is_in_isr", [True, False])
+def test_stop_waits_for_a_returned_follower_that_has_only_what_is_committed(cluster, is_in_isr):
+    """It joins the ISR at once, and leaves it again for its lag. It stays eligible."""
+    leader, follower = sorted(set(cluster.ids()) - {cluster.controller()})
+    topic = cluster.create_on("pair", [leader, follower], min_insync_replicas="2")
+    cluster.stop(follower)
+    with cluster.connect(leader) as conn:
+        until(lambda: follower not in cluster.partition(topic, node=leader).isr)
+        for _ in range(60):
+            assert api.produce(conn, topic, batch([bytes(100_000)]), acks=1).error == 0
+    MODEL.links[leader][follower].bytes_per_s = 400_000
+    cluster.start(follower)
+    for wanted in True, is_in_isr:
+        until(lambda wanted=wanted:
+              (follower in cluster.partition(topic, node=leader).isr) == wanted)
+    cluster.stop(leader)
+    cluster.start(leader)
+    cluster.await_isr(topic, 2)
+    with cluster.connect(cluster.leader(topic)) as conn:
+        assert api.produce(conn, topic, batch([b"next"]), acks=-1).base_offset == 60
+
+
 def test_stop_ends_while_another_node_stands_still(cluster):
     cluster.create_topic("stands-still", PARTITIONS)
     for paused, stopped in ((1, 2), (2, 3), (3, 1)):
