@@ -49,8 +49,9 @@ static void partition_check(struct restart *r, const struct image_topic *topic, 
                             int min_isr)
 {
     const struct image_partition *p = &topic->partitions[index];
-    if (!ids_contain(p->isr, p->isr_count, r->node_id))
-        return; /* it is not in the ISR, so no write depends on it */
+    if (!ids_contain(p->isr, p->isr_count, r->node_id) ||
+        ids_contain(p->offline, p->offline_count, r->node_id))
+        return; /* no write depends on it */
     int others = 0, spare = p->replicas_count - 1;
     FOR_EACH (id, p->isr, p->isr_count)
         others += *id != r->node_id && demotion_of(r->img, topic->id, index, *id) != DEMOTION_STUCK;
@@ -98,10 +99,11 @@ static void topics_check(struct restart *r)
     more_say(r, r->pausing, "pause");
 }
 
-/* Whether this is another node that is up. For one that only votes, only its answer shows that. */
+/* Whether this is another node that stays up. For one that only votes, only its answer shows
+ * that. */
 static bool remains(const struct restart *r, int32_t id)
 {
-    return id != r->node_id && (image_broker_here(r->img, id) ||
+    return id != r->node_id && (image_broker_active(r->img, id) ||
                                 (node_only_votes(r->img, id) && !reach_is_silent(r->reach, id)));
 }
 

@@ -188,3 +188,29 @@ TEST(of_two_slow_replicas_only_the_nearer_one_is_waited_for)
     assert_true(may_stop(&k, 3, 2, "may stop"));
     kit_deinit(&k);
 }
+
+TEST(a_failed_replica_of_a_partition_without_a_leader_does_not_hold_its_broker)
+{
+    struct kit k;
+    begin(&k);
+    assert_int_equal(kit_topic_on(&k, "t", "1", IDS(2, 1), 2), ERR_NONE);
+    assert_int_equal(kit_isr(&k, "t", IDS(2), 1), ERR_NONE);
+    assert_false(may_stop(&k, 3, 2, "t-0: 0 other replicas are in sync"));
+    struct replica_failed failed = {.node_id = 2,
+                                    .broker_epoch = image_find_broker(kit_image(&k), 2)->epoch,
+                                    .topic_id = kit_image(&k)->topics[0]->id};
+    assert_int_equal(KIT_RUN(&k, replica_failed, &failed), ERR_NONE);
+    assert_int_equal(kit_partition(&k, "t", 0)->leader, -1);
+    assert_true(may_stop(&k, 3, 2, "may stop"));
+    kit_deinit(&k);
+}
+
+TEST(a_voter_that_is_stopping_is_not_counted_on)
+{
+    struct kit k;
+    begin(&k);
+    struct broker_change stops = kit_broker(3);
+    assert_int_equal(KIT_RUN(&k, shutdown_broker, &stops), ERR_NONE);
+    assert_false(may_stop(&k, 3, 2, "quorum: 1 other voter is up, 2 needed"));
+    kit_deinit(&k);
+}
