@@ -91,14 +91,24 @@ static void ids_print(struct buffer *out, const char *before, const int32_t *ids
         buffer_printf(out, "%s%d", i == 0 ? before : ",", ids[i]);
 }
 
+static bool lacks_old_replica(const struct image_partition *p)
+{
+    FOR_EACH (id, p->replicas, p->replicas_count)
+        if (!ids_contain(p->isr, p->isr_count, *id) &&
+            !ids_contain(p->adding, p->adding_count, *id))
+            return true;
+    return false;
+}
+
 static void report_partition(struct report *r, const struct image_topic *topic, int32_t index)
 {
     const struct image_partition *p = &topic->partitions[index];
     bool moving = p->adding_count > 0 || p->removing_count > 0;
     bool offline = p->leader < 0;
-    bool behind = !offline && !moving && p->isr_count < p->replicas_count;
+    bool behind = !offline && lacks_old_replica(p);
     int *count = offline ? &r->offline : moving ? &r->moving : &r->behind;
     r->partitions++;
+    r->behind += behind && moving; /* its line is that of a move */
     if ((!offline && !verdict_is_current(r->verdict)) || (!moving && !offline && !behind) ||
         (*count)++ >= SHOWN_MAX)
         return;
