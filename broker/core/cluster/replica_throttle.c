@@ -8,6 +8,7 @@
 #include "broker/core/config/node_settings.h"
 #include "coord/image/image_diff.h"
 #include "coord/image/image_resources.h"
+#include "coord/image/min_isr.h"
 #include "coord/image/topic_config.h"
 #include "proto/base/clock.h"
 #include "proto/base/ids.h"
@@ -154,8 +155,10 @@ static bool applies(const struct replica_throttle *t, enum limit_kind kind, cons
                                         [LIMIT_FOLLOWER] =
                                             "follower.replication.throttled.replicas"};
     const struct image_partition *p = &topic->partitions[partition];
-    if (kind == LIMIT_PAUSE)
-        return p->isr_count >= topic_config_number(img, topic, "min.insync.replicas", NULL);
+    if (kind == LIMIT_PAUSE) {
+        int64_t setting = topic_config_number(img, topic, "min.insync.replicas", NULL);
+        return p->isr_count >= min_isr_of(img, setting, p->replicas_count, p->adding_count);
+    }
     if (kind == LIMIT_MOVES)
         return ids_contain(p->adding, p->adding_count, t->node_id);
     return list_names(image_topic_config(topic, slice_from_text(LISTS[kind])), partition,

@@ -86,6 +86,18 @@ KIT_TEST(a_pause_holds_back_only_copying_that_no_write_waits_for)
     assert_false(follower_waits(w));
 }
 
+KIT_TEST(a_pause_also_holds_back_the_move_of_a_topic_with_few_replicas)
+{
+    struct world *w = *state;
+    assert_int_equal(kit_topic_on(&w->k, "t", "2", IDS(2), 1), ERR_NONE);
+    struct alter_reassignment c = {
+        .topic = SLICE("t"), .replicas = (int32_t[]){SELF}, .replicas_count = 1};
+    assert_int_equal(KIT_RUN(&w->k, alter_reassignment, &c), ERR_NONE);
+    assert_false(follower_waits(w));
+    replica_throttle_pause(w->throttle, true);
+    assert_true(follower_waits(w));
+}
+
 KIT_TEST(a_leader_pauses_only_followers_outside_the_isr)
 {
     struct world *w = *state;
