@@ -11,6 +11,7 @@
 struct topic_facts {
     int minimum; /* min.insync.replicas */
     int unfinished_marks;
+    bool is_read;
 };
 
 static void facts_take(struct topic_facts *facts, struct slice name, struct slice value)
@@ -44,9 +45,11 @@ static int facts_ask(struct doctor *d, const struct metadata_response *m, struct
                      ? cluster_ask(c, NULL, API_DESCRIBE_CONFIGS, INT16_MAX, &in, &out)
                      : STATUS_DONE;
     for (int32_t i = 0; status == STATUS_DONE && i < m->topics_count; i++)
-        if (i < out.results_count && slice_equal(out.results[i].resource_name, m->topics[i].name))
+        if (i < out.results_count && slice_equal(out.results[i].resource_name, m->topics[i].name)) {
+            facts[i].is_read = out.results[i].error_code == ERR_NONE;
             FOR_EACH (it, out.results[i].configs, out.results[i].configs_count)
                 facts_take(&facts[i], it->name, it->value);
+        }
     return status;
 }
 
@@ -112,7 +115,7 @@ int doctor_topics(struct doctor *d, const struct metadata_response *m)
          "replica"},
         {FINDING_NOTE, "replicas",
          "there is only one replica, so a disk failure loses the records"}};
-    struct doctor_names names[KINDS] = {0};
+    struct doctor_names names[KINDS] = {0}, unread = {0};
     struct doctor_names unfinished = {
         .hint = "If that command no longer runs, delete the topic, and restore it again."};
     struct topic_facts *facts =
@@ -121,6 +124,8 @@ int doctor_topics(struct doctor *d, const struct metadata_response *m)
     bool well = d->current;
     for (int32_t i = 0; i < m->topics_count && status == STATUS_DONE; i++) {
         int kind = kind_of(&m->topics[i], facts[i].minimum, m->brokers_count);
+        if (!facts[i].is_read)
+            doctor_names_add(&unread, m->topics[i].name);
         if (facts[i].unfinished_marks == 2)
             doctor_names_add(&unfinished, m->topics[i].name);
         if (kind < KINDS)
@@ -134,6 +139,9 @@ int doctor_topics(struct doctor *d, const struct metadata_response *m)
         doctor_names_tell(d, TEXTS[i].finding, TEXTS[i].check, &names[i], TEXTS[i].what);
     doctor_names_tell(d, FINDING_BAD, "restore", &unfinished,
                       "`millrace topic restore` has not finished, so records are missing");
+    doctor_names_tell(
+        d, FINDING_NOTE, "isr", &unread,
+        "whether topics take writes was not checked, as their settings could not be read");
     racks_check(d, m);
     return status;
 }

@@ -209,11 +209,15 @@ def test_a_secure_cluster_comes_up_grows_and_serves_who_has_a_certificate(make_c
     assert not load.failures
     subprocess.run([BINARY, "cluster", "user", said.split()[-2], "alice"], input=b"secret",
                    check=True, timeout=60)
+    subprocess.run([BINARY, "acl", "allow", "alice", "describe", "--topic", "made-by-use", "-b",
+                    cluster.address(1), "--command-config", folder / "admin.properties"],
+                   check=True, timeout=60)
     found = subprocess.run(
         [BINARY, "doctor", "-b", f"127.0.0.1:{cluster.port + 1503}", "--user", "alice", "--ca",
          folder / "authority.pem"], check=True, timeout=60, stdout=subprocess.PIPE,
         env={**os.environ, "MILLRACE_PASSWORD": "secret"}).stdout
     assert b"this user may not see" in found
+    assert b"their settings could not be read: made-by-use" in found
     with Connection(cluster.address(1)) as plain, pytest.raises(Closed):
         api.api_versions(plain)
     with pytest.raises(ScriptFailed, match="has no certificates"):
