@@ -129,11 +129,15 @@ static void moves_tell(struct why *w, int32_t id, int32_t left)
                 why_move(w, *topic, i);
         }
     }
-    if (possible && moving < left)
-        why_say(w, WHY_FACT,
-                "The moves of %s have not begun. The controller moves a few "
-                "partitions at a time.",
-                why_counted(w, left - moving, "replica"));
+    if (!possible || moving >= left)
+        return;
+    why_say(w, WHY_FACT,
+            "The moves of %s have not begun. The controller moves a few partitions at a time.",
+            why_counted(w, left - moving, "replica"));
+    FOR_EACH (b, w->img->brokers, w->img->brokers_count)
+        if ((*b)->node_id != id && broker_whole_demotion(w->img, (*b)->node_id) == DEMOTION_STUCK)
+            why_more(w, " Broker %d is stuck, and takes none: see millrace why broker %d.",
+                     (*b)->node_id, (*b)->node_id);
 }
 
 enum error_code why_drain(struct why *w, int32_t id)

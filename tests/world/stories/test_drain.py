@@ -64,6 +64,22 @@ def test_a_move_stops_no_writes_to_fewer_replicas_than_min_insync_replicas(clust
     until(lambda: list(cluster.partition(topic, node=old).replicas) == [new], 30, "the move's end")
 
 
+def test_why_names_the_stuck_broker_that_a_drain_waits_for(make_cluster):
+    cluster = make_cluster(4, auto_balance="false")
+    cluster.create_on("waits", [1, 2, 4])
+    for other in 1, 2, 4:
+        MODEL.links[3][other].closed_port = cluster.port + other - 1
+    until(lambda: "demoted" in run_at(cluster.address(1), "why", "broker", 3).stdout)
+    with subprocess.Popen([BINARY, "cluster", "drain", "4", "-b", cluster.address(1)]) as draining:
+        try:
+            until(lambda: "Broker 3 is stuck" in
+                  run_at(cluster.address(1), "why", "drain", 4).stdout)
+        finally:
+            for other in 1, 2, 4:
+                MODEL.links[3][other].closed_port = 0
+        assert draining.wait(60) == 0
+
+
 def test_c61_drained_broker_gives_everything_away_under_load_and_goes(cluster):
     topic = cluster.create_topic("drained", PARTITIONS, min_insync_replicas="2")
     cluster.run("add")
