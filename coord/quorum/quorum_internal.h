@@ -176,6 +176,10 @@ struct peer {
     raft_id id;
     int64_t heard_ms; /* -1: never */
     raft_index told;  /* the commit index that it was told */
+    /* The last entry that it was sent in this term, and since its last refusal. */
+    raft_term sent_term;
+    raft_index sent_index;
+    int64_t trusted_until_ms; /* an earlier refusal may answer what was sent before the snapshot */
     /* Since when, and until when, it has only refused entries that it had acknowledged. 0: it has
      * not. */
     int64_t lacks_since_ms, lacks_until_ms;

@@ -55,6 +55,8 @@ int64_t raft_side_heard_ms(const struct quorum *q, raft_id id)
 static void answer_note(struct quorum *q, const struct raft_message *message)
 {
     struct peer *peer = peer_get(q, message->server_id);
+    if (message->append_entries_result.rejected > 0 && peer->heard_ms >= peer->trusted_until_ms)
+        peer->sent_index = 0;
     peer->lacks_until_ms = entries_are_lacking(q, message) ? peer->heard_ms : 0;
     if (peer->lacks_until_ms == 0 || peer->lacks_since_ms < q->members.lead_since_ms)
         peer->lacks_since_ms = peer->lacks_until_ms;
@@ -213,11 +215,40 @@ static raft_index commit_told(const struct raft_append_entries *m)
     return MIN(m->leader_commit, m->prev_log_index + m->n_entries);
 }
 
+static struct peer *receiver_get(struct quorum *q, raft_id id)
+{
+    struct peer *peer = peer_get(q, id);
+    if (peer->sent_term != q->raft.current_term)
+        peer->sent_index = 0;
+    peer->sent_term = q->raft.current_term;
+    return peer;
+}
+
+/*
+ * A follower cannot answer while a long message arrives. libraft 0.22.1 then sends the same entries
+ * with every heartbeat and every proposal, and the copies fill a thin link. So the message begins
+ * behind what was sent already, and may become a heartbeat. If those entries were lost, the
+ * follower refuses it, and then they are sent again.
+ */
+static void skip_sent(struct peer *peer, struct raft_append_entries *a)
+{
+    while (a->n_entries > 0 && a->prev_log_index < peer->sent_index) {
+        a->prev_log_index++;
+        a->prev_log_term = a->entries[0].term;
+        a->entries++;
+        a->n_entries--;
+    }
+    if (a->n_entries > 0)
+        peer->sent_index = a->prev_log_index + a->n_entries;
+}
+
 static int send_entries(struct quorum *q, struct raft_io_send *req, struct raft_message message,
                         raft_io_send_cb cb)
 {
+    struct peer *peer = receiver_get(q, message.server_id);
     entries_hold_back(q, message.server_id, &message.append_entries);
-    peer_get(q, message.server_id)->told = commit_told(&message.append_entries);
+    skip_sent(peer, &message.append_entries);
+    peer->told = commit_told(&message.append_entries);
     return q->io_send(&q->io, req, &message, cb);
 }
 
@@ -227,12 +258,17 @@ static int send_entries(struct quorum *q, struct raft_io_send *req, struct raft_
  * file may be a newer snapshot than libraft expected. Then it sends the index of the newer one with
  * the term of the older one, and the receiver would refuse all later entries for ever. This
  * function sets the right address and term.
+ *
+ * Like entries, a snapshot is sent again only after a refusal. The heartbeats that follow it name
+ * its index. But so do those before it, whose refusals may arrive for another round trip.
  */
 static int send_snapshot(struct quorum *q, struct raft_io_send *req, struct raft_message message,
                          raft_io_send_cb cb)
 {
     const struct raft *raft = &q->raft;
-    if (raft->state != RAFT_LEADER || q->snapshot_read_damaged)
+    struct peer *peer = receiver_get(q, message.server_id);
+    if (raft->state != RAFT_LEADER || q->snapshot_read_damaged ||
+        message.install_snapshot.last_index <= peer->sent_index)
         return RAFT_CANCELED;
     message.install_snapshot.last_term = q->snapshot_read_term;
     /* Time until libraft sends the snapshot again. */
@@ -242,6 +278,8 @@ static int send_snapshot(struct quorum *q, struct raft_io_send *req, struct raft
     FOR_EACH (server, raft->configuration.servers, raft->configuration.n) {
         if (server->id == message.server_id) {
             message.server_address = server->address;
+            peer->sent_index = message.install_snapshot.last_index;
+            peer->trusted_until_ms = clock_monotonic_ms() + q->options.election_timeout_ms;
             return q->io_send(&q->io, req, &message, cb);
         }
     }

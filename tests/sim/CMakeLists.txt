@@ -269,7 +269,7 @@ set_tests_properties(sim_finds_mutant_81 sim_finds_mutant_82 sim_finds_mutant_83
 set_tests_properties(sim_finds_mutant_171 PROPERTIES ENVIRONMENT "SIM_PLAN=*late_ms=[1-9]*")
 finds_mutants(sim_sites 111-1 112-3 113-1 114-4 115-26 116-1 117-1 118-1)
 finds_mutants(sim_groups 20-1 30-4 40-3)
-finds_mutants(sim_quorum 14-16 24-17 25-4 45-1 46-6 47-79 62-14 63-8 64-3)
+finds_mutants(sim_quorum 14-16 24-17 25-4 45-2 46-1 47-124 62-52 63-8 64-3)
 finds_mutants(sim_shares 120-1 121-1 122-61 123-2 124-2 125-1 126-2 127-3 128-1 129-1
               138-1 139-1 180-1 181-1)
 finds_mutants(sim_homes 130-2 131-1 132-1 133-1 134-2 135-2 136-1 137-13)

@@ -1,4 +1,6 @@
 """A follower whose link to its leader has little bandwidth, or is far and has enough."""
+import base64
+import random
 import subprocess
 import time
 
@@ -6,7 +8,7 @@ import pytest
 
 from millrace_cluster import until
 from model import MODEL, MS
-from raw import api
+from raw import api, groups
 from raw.records import batch
 
 PARTITIONS, BATCH_BYTES, BACKLOG_BYTES = 3, 100_000, 15_000_000
@@ -116,3 +118,31 @@ def test_small_writes_to_many_partitions_take_one_round_trip_on_a_far_link(clust
         began = time.monotonic()
         assert api.produce(conn, "bulk", records, partition=partitions - 1).error == 0
         assert time.monotonic() - began <= 1.1 * round_trip_s
+
+
+def commit_much(cluster, node, topic, partitions):
+    """Adds about 4 kB to the metadata for each partition. Compression saves little of that."""
+    group = next(name for name in map(str, range(100)) if cluster.coordinator(name) == node)
+    with cluster.connect(node) as conn:
+        for partition in range(partitions):
+            text = base64.b64encode(random.Random(partition).randbytes(3000)).decode()
+            assert groups.offset_commit(conn, group, topic, 1, text=text, partition=partition) == 0
+
+
+@pytest.mark.parametrize("snapshot_entries", [4096, 64], ids=["entries", "snapshot"])
+def test_missed_metadata_crosses_the_link_once(make_cluster, snapshot_entries):
+    cluster = make_cluster(3, auto_balance="false",
+                           controller_quorum_snapshot_entries=snapshot_entries)
+    leader, partitions = cluster.controller(), 500
+    node, other = sorted(set(cluster.ids()) - {leader})
+    cluster.create_on("read", *[[leader]] * partitions, min_insync_replicas="1")
+    cluster.stop(node)
+    before = MODEL.links[leader][other].bytes
+    commit_much(cluster, leader, "read", partitions)
+    backlog_bytes = MODEL.links[leader][other].bytes - before
+    link = MODEL.links[leader][node]
+    link.bytes_per_s, before = 250_000, link.bytes
+    cluster.start_only(node)
+    until(lambda: node in cluster.active(leader), 1.5 * backlog_bytes / link.bytes_per_s,
+          what="the node unfenced")
+    assert link.bytes - before <= 1.2 * backlog_bytes
