@@ -405,6 +405,8 @@ void entries_hold_back(const struct quorum *q, raft_id to, struct raft_append_en
 void vote_init(struct quorum *q);
 /* Passes a candidate's RequestVote on to libraft. */
 void vote_asked(struct quorum *q, struct raft_io *io, struct raft_message *message);
+/* Passes the answer to a RequestVote on to libraft, unless it would do harm there. */
+void vote_answered(struct quorum *q, struct raft_io *io, struct raft_message *message);
 /* Call it before libraft checks its timers. */
 void vote_tick(struct quorum *q);
 

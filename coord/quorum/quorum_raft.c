@@ -139,6 +139,8 @@ static void recv_wrapped(struct raft_io *io, struct raft_message *message)
         leader_heard(q);
     } else if (message->type == RAFT_REQUEST_VOTE) {
         vote_asked(q, io, message);
+    } else if (message->type == RAFT_REQUEST_VOTE_RESULT) {
+        vote_answered(q, io, message);
     } else if (!entries_refusal_is_late(q, message)) {
         q->recv(io, message);
     }

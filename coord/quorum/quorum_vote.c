@@ -86,6 +86,17 @@ void vote_asked(struct quorum *q, struct raft_io *io, struct raft_message *messa
 }
 
 /*
+ * The answer to a pre-vote names a term that has not begun. It may arrive when this node follows
+ * its leader again. Then libraft 0.22.1 reads a candidate's flag from a follower's memory, and by
+ * chance takes that term. The leader would step down. So a follower gets no such answer.
+ */
+void vote_answered(struct quorum *q, struct raft_io *io, struct raft_message *message)
+{
+    if (q->raft.state != RAFT_FOLLOWER || !message->request_vote_result.pre_vote)
+        q->recv(io, message);
+}
+
+/*
  * When its leader was silent for the election timeout, a voter begins an election and forgets the
  * leader. A node without a vote remembers the leader for ever in libraft, and therefore refuses
  * every candidate. So this function makes it forget the leader, too.

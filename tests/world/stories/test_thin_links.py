@@ -146,3 +146,4 @@ def test_missed_metadata_crosses_the_link_once(make_cluster, snapshot_entries):
     until(lambda: node in cluster.active(leader), 1.5 * backlog_bytes / link.bytes_per_s,
           what="the node unfenced")
     assert link.bytes - before <= 1.2 * backlog_bytes
+    assert cluster.controller() == leader
