@@ -63,6 +63,16 @@ static void keep_commit(const struct raft *raft, struct raft_append_entries *a)
 }
 
 /*
+ * libraft refuses a message of an earlier term by naming the index before its entries. But 0 means
+ * success, and the confirmed index was never set. If the sender leads again, it would count that.
+ */
+static void refuse_old_term(const struct raft *raft, struct raft_append_entries *a)
+{
+    if (a->term < raft->current_term)
+        a->prev_log_index = MAX(a->prev_log_index, (raft_index)1);
+}
+
+/*
  * One message can commit the last configuration change and begin with the next one. libraft marks a
  * configuration as committed only while there is no later one. If the next change was taken back,
  * this node would return to the configuration before both. So libraft is told of the commit first,
@@ -90,6 +100,7 @@ void entries_recv(struct quorum *q, struct raft_io *io, struct raft_message part
     struct raft_append_entries *a = &part.append_entries;
     if (!q->raft.snapshot.installing)
         skip_known(&q->raft.trail, a);
+    refuse_old_term(&q->raft, a);
     for (;;) {
         struct raft_message rest = part;
         unsigned at = 1;

@@ -118,8 +118,14 @@ static void transfer_renew(struct raft *raft, const struct raft_message *answer)
         raft->leader_state.transferring = false;
 }
 
-/* libraft 0.22.1 crashes when a leader's snapshot arrives while this node writes its own. So the
- * message is dropped; the leader sends it again. */
+/* libraft 0.22.1 crashes when a leader's snapshot arrives while this node writes its own. The
+ * leader sends it again. And it confirms a snapshot of an earlier term with an index that it never
+ * set. If the sender leads again, it would count that. */
+static bool snapshot_is_harmful(const struct quorum *q, const struct raft_install_snapshot *s)
+{
+    return q->snapshot.active || s->term < q->raft.current_term;
+}
+
 static void recv_wrapped(struct raft_io *io, struct raft_message *message)
 {
     struct quorum *q = ((struct raft *)io->data)->data;
@@ -129,7 +135,8 @@ static void recv_wrapped(struct raft_io *io, struct raft_message *message)
         answer_note(q, message);
         transfer_renew(&q->raft, message);
     }
-    if (message->type == RAFT_INSTALL_SNAPSHOT && q->snapshot.active) {
+    if (message->type == RAFT_INSTALL_SNAPSHOT &&
+        snapshot_is_harmful(q, &message->install_snapshot)) {
         raft_configuration_close(&message->install_snapshot.conf);
         raft_free(message->install_snapshot.data.base);
         return;
@@ -269,8 +276,8 @@ static int send_snapshot(struct quorum *q, struct raft_io_send *req, struct raft
 {
     const struct raft *raft = &q->raft;
     struct peer *peer = receiver_get(q, message.server_id);
-    if (raft->state != RAFT_LEADER || q->snapshot_read_damaged ||
-        message.install_snapshot.last_index <= peer->sent_index)
+    if (raft->state != RAFT_LEADER || message.install_snapshot.term != raft->current_term ||
+        q->snapshot_read_damaged || message.install_snapshot.last_index <= peer->sent_index)
         return RAFT_CANCELED;
     message.install_snapshot.last_term = q->snapshot_read_term;
     /* Time until libraft sends the snapshot again. */

@@ -291,6 +291,14 @@ static void letter_free(struct letter *l)
     }
 }
 
+/* So a number that libraft forgets to set is a large one. */
+static __attribute__((noinline)) void stack_spoil(void)
+{
+    volatile uint64_t words[512];
+    for (size_t i = 0; i < ARRAY_COUNT(words); i++)
+        words[i] = UINT32_MAX;
+}
+
 static void letter_arrived(struct event *e, bool canceled)
 {
     struct letter *l = CONTAINER_OF(e, struct letter, event);
@@ -300,6 +308,7 @@ static void letter_arrived(struct event *e, bool canceled)
     } else {
         l->message.server_id = l->from;
         l->message.server_address = l->address;
+        stack_spoil();
         m->recv(&m->q->io, &l->message);
     }
     free(l);
@@ -348,6 +357,10 @@ static int io_send(struct raft_io *io, struct raft_io_send *req, const struct ra
     int to = member_at(message->server_address);
     int64_t ms = to >= 0 && takes_effect(m) ? travel(m->id, to) : -1;
     struct raft_message sent = *message;
+    const struct raft_append_entries_result *answer = &message->append_entries_result;
+    if (message->type == RAFT_APPEND_ENTRIES_RESULT && answer->rejected == 0 &&
+        answer->last_log_index > raft_last_index(&m->q->raft))
+        fail("node %d confirms entry %llu, which it does not have", m->id, answer->last_log_index);
     if (message->type == RAFT_APPEND_ENTRIES)
         figure_8_keeps(m, &sent.append_entries);
     if (message->type == RAFT_APPEND_ENTRIES && !change_is_told(m, to, &sent.append_entries))
@@ -356,6 +369,8 @@ static int io_send(struct raft_io *io, struct raft_io_send *req, const struct ra
         letter_send(m, to, &sent, ms);
     if (ms >= 0 && !world->healing && (int)rng_below(&world->net, 100) < world->plan.twice_percent)
         letter_send(m, to, &sent, ms + (int64_t)rng_below(&world->net, 300));
+    if (ms >= 0 && message->type == RAFT_INSTALL_SNAPSHOT && world->seed % 5 == 0)
+        letter_send(m, to, &sent, ms + 3000); /* a large one may arrive in a later term */
     done_post(
         (struct done_event){
             .m = m, .req = req, .sent = cb, .status = ms >= 0 ? 0 : RAFT_NOCONNECTION},

@@ -87,6 +87,15 @@ TEST(entries_that_the_snapshot_has_are_not_appended_again)
     assert_int_equal(parts_count, 1);
 }
 
+TEST(entries_of_an_earlier_term_are_refused_also_at_the_beginning_of_the_log)
+{
+    struct quorum *q = node_at(0, 0);
+    q->raft.current_term = 4;
+    receive(q, 0, 2, 0, 0);
+    assert_int_equal(parts_count, 1);
+    assert_true(parts[0].prev_log_index > 0);
+}
+
 TEST(what_is_committed_stays_so)
 {
     receive(node_at(0, 40), 10, 5, 0, 50);
