@@ -14,6 +14,7 @@ struct report {
     const struct verdict *verdict;
     struct buffer *out;
     int partitions, offline, behind, moving;
+    int moving_behind; /* their lines are those of moves */
 };
 
 bool node_only_votes(const struct image *img, int32_t node_id)
@@ -108,7 +109,7 @@ static void report_partition(struct report *r, const struct image_topic *topic, 
     bool behind = !offline && lacks_old_replica(p);
     int *count = offline ? &r->offline : moving ? &r->moving : &r->behind;
     r->partitions++;
-    r->behind += behind && moving; /* its line is that of a move */
+    r->moving_behind += behind && moving;
     if ((!offline && !verdict_is_current(r->verdict)) || (!moving && !offline && !behind) ||
         (*count)++ >= SHOWN_MAX)
         return;
@@ -164,6 +165,7 @@ bool report_write(const struct image *img, const struct verdict *verdict,
         buffer_printf(out, "their state is not known\n");
         return false;
     }
+    r.behind += r.moving_behind;
     buffer_printf(out, "%d offline, %d behind, %d moving\n", r.offline, r.behind, r.moving);
     return well && r.offline == 0 && r.behind == 0;
 }
