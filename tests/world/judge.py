@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from clients import Write
 from clients.findings import Finding
-from plan import DISKS, MILD, Plan
+from plan import DISKS, DOWN, MILD, Plan
 from story import Harm, Partition, Story
 
 ONE_HARM_S = 5.0  # what one harm may cost a cluster that has recovered from all others
@@ -136,6 +136,14 @@ def may_be_outdated(plan: Plan, story: Story, broker: int, at: float,
         for harm in story.harms)
 
 
+def _has_used_up_its_reserve(story: Story, full: Harm) -> bool:
+    """Whether the disk was full before, and the node has not run since to make a new reserve."""
+    own = [harm for harm in story.harms if harm.node == full.node]
+    return any(first.kind == "full" and first.other == full.other and down.kind in DOWN
+               and down.began_at <= first.ended_at <= full.began_at <= down.ended_at
+               for first, down in itertools.product(own, own))
+
+
 def may_give_up(plan: Plan, story: Story, node: int, since: float, at: float,
                 is_starting: bool) -> bool:
     """A node needs the disk with its metadata. To start, it also needs some free space and one log
@@ -144,7 +152,8 @@ def may_give_up(plan: Plan, story: Story, node: int, since: float, at: float,
     failing = {harm.other for harm in harms if harm.kind == "eio"}
     return 0 in failing or is_starting and (
         failing.issuperset(range(plan.has_metadata_disk, plan.disks))
-        or any(harm.kind == "full" and harm.began_at >= since for harm in harms))
+        or any(harm.began_at >= since or _has_used_up_its_reserve(story, harm)
+               for harm in harms if harm.kind == "full"))
 
 
 def is_crash(status: int | None, last_words: str) -> bool:

@@ -129,3 +129,10 @@ def test_a_node_gives_up_only_without_a_disk_that_it_needs(kind, disk, disks, be
     story = Story(harms=[Harm(kind, 1, disk, 0, began_at)])
     assert judge.may_give_up(plan, story, 1, 10, 12, is_starting) == may
     assert not judge.may_give_up(plan, story, 2, 10, 12, is_starting)
+
+
+@pytest.mark.parametrize("stopped_at, may", [(2, True), (4, False)])
+def test_a_node_gives_up_if_it_could_not_make_its_reserve_anew(stopped_at, may):
+    story = Story(harms=[Harm("full", 1, 0, 0, 1, 3), Harm("stop", 1, 0, 0, stopped_at, 10),
+                         Harm("full", 1, 0, 0, 5)])
+    assert judge.may_give_up(draw_usual(1), story, 1, 10, 12, is_starting=True) == may
