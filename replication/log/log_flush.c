@@ -188,7 +188,10 @@ enum error_code log_flush_end(struct log *log, struct log_flush *flush, int sync
     log->epochs_synced = flush->epochs_put;
     if (!cut && flush->end_offset > log->flushed_end_offset) {
         log_note_flushed(log, flush->end_offset);
-        forget_truncation(log);
+        /* A checkpoint from before a truncation also vouches for the indexes below it. */
+        struct segment *const *owing;
+        if (log->truncation_noted && log_owing_segments(log, &owing) == 0)
+            forget_truncation(log);
     }
     return end_start(log, flush);
 }

@@ -126,6 +126,30 @@ MARKS_TEST(two_logs_with_the_same_mark_get_their_own_records)
     assert_end("b-0", 7);
 }
 
+/* The checkpoint is from before the cut, and now lies in the next segment. The transaction index of
+ * the closed one may be lost, and consumers would then see aborted records. */
+MARKS_TEST(a_start_reads_a_segment_again_that_was_cut_and_closed_without_a_sync)
+{
+    struct log_config config = log_config_default();
+    struct log *log = open_log("a-0", false);
+    for (int i = 0; i < 3; i++)
+        append(log, 1, 1);
+    assert_int_equal(flush(log), ERR_NONE);
+    int64_t checkpointed = log_tell_recovery_point(log);
+    assert_int_equal(log_truncate(log, 2, 0), ERR_NONE);
+    assert_int_equal(log_roll(log, 2, 0), ERR_NONE);
+    append_journaled(log, 5);
+    log_close(log);
+    restart();
+    config.identified = true;
+    assert_int_equal(
+        log_open(path_of("a-0"), &fs, &config, (struct uuid){{1}}, false, checkpointed, 0, &log),
+        ERR_NONE);
+    int64_t read_from = log->recovery.txns_from;
+    log_close(log);
+    assert_int_equal(read_from, 0);
+}
+
 static int rename_without_room(void *arg, const char *from, const char *to)
 {
     (void)arg, (void)from, (void)to;
