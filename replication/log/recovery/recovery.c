@@ -327,8 +327,13 @@ static int show_indexes(struct log *log)
 static int load_segment(struct log *log, struct segment *seg, bool *damaged)
 {
     int64_t file_size = seg->size;
-    if (file_size == 0) /* it may have no index files, or old ones */
-        return rebuild_segment(log, seg, INT64_MAX);
+    if (file_size == 0) { /* it may have no index files, or old ones */
+        int64_t txns_from = log->recovery.txns_from;
+        int err = rebuild_segment(log, seg, INT64_MAX);
+        if (seg != log_active(log)) /* nothing would sync the later transaction indexes */
+            log->recovery.txns_from = txns_from;
+        return err;
+    }
     int err = index_load(&seg->offsets, false);
     if (err == 0)
         err = index_load(&seg->times, false);
@@ -604,7 +609,9 @@ static enum error_code open_folder(struct log *log, bool clean, int64_t recovery
         return *again ? ERR_NONE : open_error(log, "check epochs", err);
     if (code == ERR_NONE)
         code = finish_open(log, clean, scan_from, now_ms);
-    log->checkpoint_bound = MAX(log->checkpoint_bound, recovery_point);
+    /* Only at a start is `recovery_point` surely that of the checkpoint on disk. */
+    bool is_unknown = log->truncation_noted && !log->config.identified;
+    log->checkpoint_bound = is_unknown ? INT64_MAX : MAX(log->checkpoint_bound, recovery_point);
     return code;
 }
 

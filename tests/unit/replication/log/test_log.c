@@ -328,6 +328,26 @@ LOG_TEST(a_flush_syncs_the_folder_once_for_all_new_segments_and_epochs)
     log_close(log);
 }
 
+/* While the node runs, a log is opened again with the recovery point that it had last. The
+ * checkpoint on disk may still have a higher one. */
+LOG_TEST(a_log_that_is_opened_again_after_a_truncation_keeps_the_note_of_it)
+{
+    struct log_config config = log_config_default();
+    struct log *log = open_new(&config);
+    for (int i = 0; i < 10; i++)
+        append(log, 1, 3);
+    assert_int_equal(flush(log), ERR_NONE);
+    assert_int_equal(log_truncate(log, 5, 0), ERR_NONE);
+    log_close(log);
+    log = reopen(&config, false, 5);
+    append(log, 1, 4);
+    assert_int_equal(flush(log), ERR_NONE);
+    log_close(log);
+    log = reopen(&config, false, 10);
+    assert_int_equal(log_end_offset(log), 6);
+    log_close(log);
+}
+
 LOG_TEST(a_flush_syncs_an_empty_segment_that_it_counts)
 {
     struct log_config config = log_config_default();
