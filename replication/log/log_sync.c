@@ -93,9 +93,10 @@ static int run_all(struct syncs *all, int helpers)
             s->err = 0;
         if (s->err != 0 && (err == 0 || fs_is_short(err))) /* a shortage must hide no failure */
             err = s->err;
-        if (err == 0 && s->kind == TXNS)
-            atomic_store(&s->seg->indexed, true);
     }
+    FOR_EACH (s, all->of, all->count)
+        if (err == 0 && s->kind == TXNS) /* their names are on disk, too */
+            atomic_store(&s->seg->indexed, true);
     return err;
 }
 

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "proto/base/waiting.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/summary.h"
 
@@ -139,13 +140,32 @@ int index_rebuild_swap(struct log *log, struct segment *seg, const struct segmen
     return 0;
 }
 
+/* A start trusts the closed segments below the stored recovery point. So no flush may be waited
+ * for, and the old summary stays until then: it tells a start that the index is torn. */
+static int sync_txn_indexes(struct log *log, size_t first)
+{
+    int err = 0;
+    for (size_t i = first; err == 0 && i + 1 < log->segments.count; i++) {
+        struct txn_index *txns = &log->segments.items[i]->txns;
+        err = txn_index_store(txns);
+        if (err == 0)
+            err = txn_index_sync(txns);
+    }
+    return err != 0 ? err : log->fs->sync_dir(log->fs->arg, log->dir);
+}
+
 enum error_code log_replay_from(struct log *log, const struct segment *seg, int64_t now_ms)
 {
     log->compaction = NULL; /* it was planned with the old state */
+    size_t first = log_segment_floor(log, seg->base_offset);
     int err = log_rebuild_producers(log, seg->base_offset, now_ms);
+    waiting_allow_begin(); /* this is rare, and has read all these segments with the lock */
+    if (err == 0)
+        err = sync_txn_indexes(log, first);
+    waiting_allow_end();
     if (err != 0)
         return log_half_done(log, "rebuild producer state", err);
-    for (size_t i = log_segment_floor(log, seg->base_offset); i < log->segments.count; i++) {
+    for (size_t i = first; i < log->segments.count; i++) {
         struct segment *later = log->segments.items[i];
         later->snapshot_crc = 0;
         atomic_store(&later->indexed, false);

@@ -1,5 +1,7 @@
 #include "log_fixture.h"
 
+#include "replication/log/recovery/index_audit.h"
+
 static void append_txn(struct log *log, int64_t producer_id, int32_t sequence)
 {
     struct batch_builder b;
@@ -112,6 +114,70 @@ LOG_TEST(aborts_and_open_transactions_survive_any_stop)
         assert_int_equal(log_last_stable_offset(log, 23), 19);
     }
     log_close(log);
+}
+
+/* All aborts are in closed segments, which are on disk. */
+static struct log *closed_transactions(const struct log_config *config)
+{
+    struct log *log = open_new(config);
+    three_transactions(log);
+    assert_int_equal(log_roll(log, 19, 0), ERR_NONE);
+    append(log, 1, 0);
+    assert_int_equal(flush(log), ERR_NONE);
+    return log;
+}
+
+LOG_TEST(an_index_that_is_built_again_below_the_recovery_point_is_synced_at_once)
+{
+    char path[512];
+    struct log_config config = log_config_default();
+    struct log *log = closed_transactions(&config);
+    snprintf(path, sizeof(path), "%s/00000000000000000000.txnindex", test_folder);
+    synced_file(path)->size_synced = 0; /* it is emptied first */
+    assert_int_equal(log_replay_from(log, log->segments.items[0], 0), ERR_NONE);
+    log_close(log);
+    assert_int_equal(synced_file(path)->size_synced, 2 * 34);
+}
+
+static int sync_dir_without_descriptors(void *arg, const char *path)
+{
+    (void)arg, (void)path;
+    return -EMFILE;
+}
+
+LOG_TEST(the_indexes_of_a_closed_segment_count_as_synced_only_with_their_names)
+{
+    struct log_config config = log_config_default();
+    struct log *log = open_new(&config);
+    three_transactions(log);
+    assert_int_equal(flush(log), ERR_NONE);
+    assert_int_equal(log_roll(log, 19, 0), ERR_NONE);
+    faults.fs.sync_dir = sync_dir_without_descriptors;
+    assert_int_not_equal(flush(log), ERR_NONE);
+    faults.fs.sync_dir = fault_sync_dir;
+    size_t first_unsynced = log_first_unsynced(log);
+    log_close(log);
+    assert_int_equal(first_unsynced, 0);
+}
+
+LOG_TEST(an_empty_first_segment_makes_no_start_write_the_later_indexes_again)
+{
+    struct log_config config = log_config_default();
+    struct log *log = open_new(&config);
+    assert_int_equal(log_roll(log, 5, 0), ERR_NONE);
+    append_txn(log, 7, 0);
+    end_txn(log, 7, CONTROL_ABORT);
+    assert_int_equal(flush(log), ERR_NONE);
+    assert_int_equal(log_checkpoint(log), ERR_NONE);
+    log_close(log);
+    config.cleaned_offset = 5;
+    log = reopen(&config, true, 10);
+    size_t segments = log->segments.count;
+    int64_t written_from = log->recovery.txns_from;
+    assert_string_equal(aborted(log, 0, 10), "7@5 ");
+    log_close(log);
+    assert_int_equal(segments, 2);
+    assert_int_equal(written_from, INT64_MAX);
 }
 
 LOG_TEST(a_broken_index_is_read_anew_from_the_log)
