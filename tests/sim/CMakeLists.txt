@@ -253,15 +253,15 @@ function(finds_mutants program)
     set_tests_properties(sim_finds_mutant_${mutant} PROPERTIES LABELS sim TIMEOUT 300)
   endforeach()
 endfunction()
-finds_mutants(sim 1-4 2-5 3-321 4-221 5-102 6-7 7-8 8-364 10-1 11-1 13-1 15-45 16-1 17-3587 27-3
-              29-6 31-211 32-1 33-5 35-29 36-626 37-7 38-86 42-7 48-171 49-9 51-6 53-296 54-150
+finds_mutants(sim 1-4 2-5 3-321 4-221 5-102 6-7 7-8 8-364 10-1 11-1 13-1 15-45 16-1 17-1199 27-3
+              29-6 31-211 32-1 33-5 35-29 36-626 37-7 38-86 42-7 48-171 49-9 51-6 53-296 54-139
               55-1534 75-7 88-1 89-43 90-1 91-27 92-1 93-14 94-51 95-18 96-17 98-2 190-4 191-169
               192-48 200-4537 201-4001 202-4375 203-4502 204-4500 205-4502)
 finds_mutants(sim_flush 210-1 211-10 212-2 213-199)
 finds_mutants(sim_files 41-53 43-53 50-61 56-151 97-133)
 finds_mutants(sim_txn 12-2 19-532 39-1 44-1 60-6 61-8 70-74)
 finds_mutants(sim_partition 80-4 81-174 82-1378 83-234 84-44 100-4 101-2 102-5 103-2 104-6 105-5
-              106-198 107-8 108-155 109-2 110-24 140-1 141-1 142-1 143-1 144-152 145-12 146-12
+              106-198 107-455 108-155 109-2 110-24 140-1 141-1 142-1 143-1 144-152 145-12 146-12
               147-12 148-1 149-65 170-7 171-45038)
 # Few plans can find these, so the search leaves out the other seeds.
 set_tests_properties(sim_finds_mutant_81 sim_finds_mutant_82 sim_finds_mutant_83
