@@ -140,8 +140,8 @@ int index_rebuild_swap(struct log *log, struct segment *seg, const struct segmen
     return 0;
 }
 
-/* A start trusts the closed segments below the stored recovery point. So no flush may be waited
- * for, and the old summary stays until then: it tells a start that the index is torn. */
+/* A start trusts the closed segments below the stored recovery point, so this cannot wait for the
+ * next flush. Call it before their summaries are replaced: the old ones reveal a torn index. */
 static int sync_txn_indexes(struct log *log, size_t first)
 {
     int err = 0;
