@@ -92,7 +92,7 @@ static void ids_print(struct buffer *out, const char *before, const int32_t *ids
         buffer_printf(out, "%s%d", i == 0 ? before : ",", ids[i]);
 }
 
-static bool lacks_old_replica(const struct image_partition *p)
+bool partition_lacks_old_replica(const struct image_partition *p)
 {
     FOR_EACH (id, p->replicas, p->replicas_count)
         if (!ids_contain(p->isr, p->isr_count, *id) &&
@@ -106,7 +106,7 @@ static void report_partition(struct report *r, const struct image_topic *topic, 
     const struct image_partition *p = &topic->partitions[index];
     bool moving = p->adding_count > 0 || p->removing_count > 0;
     bool offline = p->leader < 0;
-    bool behind = !offline && lacks_old_replica(p);
+    bool behind = !offline && partition_lacks_old_replica(p);
     int *count = offline ? &r->offline : moving ? &r->moving : &r->behind;
     r->partitions++;
     r->moving_behind += behind && moving;

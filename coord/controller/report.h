@@ -11,6 +11,8 @@
  * alone and never registers as a broker. The metadata does not know whether it is up. */
 #define NODE_ONLY_VOTES SLICE("node.only.votes")
 bool node_only_votes(const struct image *img, int32_t node_id);
+/* Whether a replica is out of sync that no move is adding. The partition then counts as behind. */
+bool partition_lacks_old_replica(const struct image_partition *p);
 
 /* Appends lines of text to out. Returns true when all is well: the verdict is current, every
  * partition has a leader and all its replicas in sync (except those that a move adds), and every

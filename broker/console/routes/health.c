@@ -4,6 +4,7 @@
 #include <ctype.h>
 
 #include "broker/console/put.h"
+#include "coord/controller/report.h"
 #include "coord/image/cordon.h"
 #include "coord/image/min_isr.h"
 #include "coord/image/offline.h"
@@ -24,10 +25,8 @@ enum health health_of(const struct image_partition *p)
 {
     if (p->leader < 0)
         return HEALTH_OFFLINE;
-    FOR_EACH (id, p->replicas, p->replicas_count)
-        if (!ids_contain(p->isr, p->isr_count, *id) &&
-            !ids_contain(p->adding, p->adding_count, *id))
-            return HEALTH_BEHIND;
+    if (partition_lacks_old_replica(p))
+        return HEALTH_BEHIND;
     return health_is_moving(p) ? HEALTH_MOVING : HEALTH_GOOD;
 }
 
