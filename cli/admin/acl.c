@@ -35,8 +35,7 @@ static int find_one(struct cluster *c, const struct acl *f, struct acls *found)
 static void sort_unique(struct acls *found)
 {
     size_t kept = 0;
-    if (found->list.count > 0)
-        qsort(found->list.items, found->list.count, sizeof(struct acl), by_acl);
+    vec_sort(&found->list, by_acl);
     FOR_EACH (acl, found->list.items, found->list.count)
         if (kept == 0 || acl_compare(acl, &found->list.items[kept - 1]) != 0)
             found->list.items[kept++] = *acl;

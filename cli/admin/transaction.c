@@ -59,8 +59,7 @@ int transactions_list(struct cluster *c, const struct list_transactions_request 
         status = say_refused(up.error_code, up.error_message, "the cluster");
     for (int32_t i = 0; status == STATUS_DONE && i < up.brokers_count; i++)
         status = broker_list(c, up.brokers[i].broker_id, in, out);
-    if (out->list.count > 0)
-        qsort(out->list.items, out->list.count, sizeof(*out->list.items), listed_order);
+    vec_sort(&out->list, listed_order);
     return status;
 }
 

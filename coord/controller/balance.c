@@ -46,8 +46,7 @@ ORDER_BY(by_topic, struct balance_size, topic_id)
 
 void balance_sizes_sort(struct balance_sizes *sizes)
 {
-    if (sizes->list.count > 0)
-        qsort(sizes->list.items, sizes->list.count, sizeof(*sizes->list.items), by_topic);
+    vec_sort(&sizes->list, by_topic);
 }
 
 void balance_sizes_deinit(struct balance_sizes *sizes)

@@ -85,10 +85,7 @@ void laggards_look(struct laggards *l, const struct image *img, const struct bal
                                   .since_ms = now_ms};
             if (p->adding_count > 0)
                 measure(&now, img, *topic, sizes);
-            const struct laggard *before =
-                l->list.count > 0
-                    ? bsearch(&now, l->list.items, l->list.count, sizeof(now), by_partition)
-                    : NULL;
+            const struct laggard *before = vec_search(&l->list, &now, by_partition);
             if (before != NULL)
                 compare(&now, before);
             /* The wait for an old replica is no fault of a new one. */
@@ -101,8 +98,7 @@ void laggards_look(struct laggards *l, const struct image *img, const struct bal
                                                                          : STUCK_DEAD);
         }
     }
-    if (next.list.count > 0)
-        qsort(next.list.items, next.list.count, sizeof(*next.list.items), by_partition);
+    vec_sort(&next.list, by_partition);
     partition_set_sort(&next.stuck);
     laggards_deinit(l);
     *l = next;

@@ -16,17 +16,14 @@ ORDER_BY_THREE(by_replica, struct reach_backlog, topic_id, partition, node_id)
 
 void reach_sort_backlogs(struct reach *r)
 {
-    if (r->backlogs.count > 0)
-        qsort(r->backlogs.items, r->backlogs.count, sizeof(*r->backlogs.items), by_replica);
+    vec_sort(&r->backlogs, by_replica);
 }
 
 const struct reach_backlog *reach_find_backlog(const struct reach *r, struct uuid topic_id,
                                                int32_t partition, int32_t node_id)
 {
     struct reach_backlog key = {.topic_id = topic_id, .partition = partition, .node_id = node_id};
-    return r->backlogs.count > 0
-               ? bsearch(&key, r->backlogs.items, r->backlogs.count, sizeof(key), by_replica)
-               : NULL;
+    return vec_search(&r->backlogs, &key, by_replica);
 }
 
 const struct reach_node *reach_find(const struct reach *r, int32_t node_id)

@@ -375,8 +375,7 @@ void metadata_txns_digest(const struct metadata *m, struct wire_writer *w)
     VEC(const struct txn *) all = {0};
     MAP_FOR_EACH (entry, &m->txns)
         vec_push(&all, entry->value);
-    if (all.count > 0)
-        qsort(all.items, all.count, sizeof(*all.items), by_id);
+    vec_sort(&all, by_id);
     FOR_EACH (t, all.items, (ptrdiff_t)all.count) {
         wire_put_bytes(w, true, true, (*t)->id);
         txn_encode(*t, w->out);

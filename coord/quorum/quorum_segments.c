@@ -143,10 +143,8 @@ static int files_list(const char *dir, struct files *out)
         if (err != 0)
             files_deinit(out);
     }
-    if (out->closed.count > 0)
-        qsort(out->closed.items, out->closed.count, sizeof(struct closed_file), by_first);
-    if (out->open.count > 0)
-        qsort(out->open.items, out->open.count, sizeof(uint64_t), by_number);
+    vec_sort(&out->closed, by_first);
+    vec_sort(&out->open, by_number);
     return err;
 }
 

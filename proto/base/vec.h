@@ -50,6 +50,13 @@
         (v)->count++;                                                                              \
     } while (0)
 
+/* qsort() and bsearch() must not get the null pointer of an empty VEC. */
+#define vec_sort(v, compare)                                                                       \
+    ((v)->count > 0 ? qsort((v)->items, (v)->count, sizeof(*(v)->items), compare) : (void)0)
+/* Returns the item of a sorted VEC that equals *key, or NULL. */
+#define vec_search(v, key, compare)                                                                \
+    ((v)->count > 0 ? bsearch(key, (v)->items, (v)->count, sizeof(*(v)->items), compare) : NULL)
+
 #define vec_clear(v) ((v)->count = 0)
 
 #define vec_deinit(v)                                                                              \

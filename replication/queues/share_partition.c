@@ -572,8 +572,7 @@ struct share_update share_update_take(struct share_partition *sp, int64_t *numbe
 {
     int64_t from = sp->start_offset;
     vec_clear(&sp->update);
-    if (sp->changed.count > 1)
-        qsort(sp->changed.items, sp->changed.count, sizeof(*sp->changed.items), by_first_offset);
+    vec_sort(&sp->changed, by_first_offset);
     FOR_EACH (c, sp->changed.items, sp->changed.count) {
         SHARE_FOR_EACH (s, sp, SPAN_ANY, MAX(from, c->first_offset), c->end_offset)
             vec_push(&sp->update, stored_form(sp, s.range));

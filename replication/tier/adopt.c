@@ -44,8 +44,7 @@ static int list_all(struct job *job, int64_t local_start, int64_t high_watermark
                 e.base_offset < local_start && e.end_offset <= high_watermark)
                 vec_push(&out->objects, e);
         }
-        if (out->objects.count > 0)
-            qsort(out->objects.items, out->objects.count, sizeof(struct tier_entry), by_offset);
+        vec_sort(&out->objects, by_offset);
         out->objects.count = MIN(out->objects.count, (size_t)KNOWN_MAX);
     } while (err == 0 && call.more.size > 0);
     store_call_deinit(&call);

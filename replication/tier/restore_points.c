@@ -131,8 +131,7 @@ int restore_points_list(const struct tier_hands *hands, const char *prefix,
             }
     } while (err == 0 && call.more.size > 0);
     store_call_deinit(&call);
-    if (out->list.count > 0)
-        qsort(out->list.items, out->list.count, sizeof(o), by_age);
+    vec_sort(&out->list, by_age);
     return err;
 }
 

@@ -62,10 +62,8 @@ static void survey_release(struct reach_survey *s)
         voters_ask(s);
     if (--s->open > 0)
         return;
-    if (s->found.nodes.count > 0)
-        qsort(s->found.nodes.items, s->found.nodes.count, sizeof(struct reach_node), by_node);
-    if (s->found.cuts.count > 0)
-        qsort(s->found.cuts.items, s->found.cuts.count, sizeof(struct reach_cut), by_link);
+    vec_sort(&s->found.nodes, by_node);
+    vec_sort(&s->found.cuts, by_link);
     reach_sort_backlogs(&s->found);
     s->q.done(s->q.arg, &s->found);
     reach_deinit(&s->found);

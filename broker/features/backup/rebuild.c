@@ -376,8 +376,7 @@ static struct building building_of(struct rebuild *r, const struct rebuild_parts
 
 static void sources_sort(struct rebuild *r)
 {
-    if (r->sources.count > 0)
-        qsort(r->sources.items, r->sources.count, sizeof(*r->sources.items), by_base);
+    vec_sort(&r->sources, by_base);
 }
 
 /* Uses the sources as if all were sound. */

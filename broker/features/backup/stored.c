@@ -163,8 +163,7 @@ int stored_list_objects(struct stored *s, const struct point_log *logs, size_t c
     }
     FOR_EACH (log, logs, count) {
         struct stored_entries found = stored_objects(s, log);
-        if (found.list.count > 0)
-            qsort(found.list.items, found.list.count, sizeof(struct tier_entry), by_end);
+        vec_sort(&found.list, by_end);
     }
     return stored_report(s, err);
 }

@@ -33,8 +33,7 @@ void batches_begin(struct batches *b, const struct partition_read *read)
 {
     b->read = read;
     b->position = b->next_position = read->log.range.position;
-    if (b->aborted.count > 1)
-        qsort(b->aborted.items, b->aborted.count, sizeof(*b->aborted.items), by_first_offset);
+    vec_sort(&b->aborted, by_first_offset);
 }
 
 static int read_exactly(const struct file_range *range, void *out, int64_t size, int64_t position)

@@ -53,9 +53,7 @@ static void round_done(void *arg)
     struct succession *su = r->succession;
     struct queue_list awaiting = queues_list(su->queues, 1 << QUEUE_AWAITING);
     bool open = false;
-    if (r->leaving.count > 1)
-        qsort(r->leaving.items, r->leaving.count, sizeof(*r->leaving.items),
-              session_partition_compare);
+    vec_sort(&r->leaving, session_partition_compare);
     FOR_EACH (each, awaiting.queues.items, awaiting.queues.count) {
         struct queue *q = *each;
         mutex_lock(&q->lock);

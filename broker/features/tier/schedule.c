@@ -219,8 +219,7 @@ void schedule_jobs(struct tiers *t, const struct image *img)
                 ask(run, (struct slot_key){(*topic)->id, i}, store_works, &runs);
         }
     }
-    if (runs.list.count > 0)
-        qsort(runs.list.items, runs.list.count, sizeof(struct run), by_turn);
+    vec_sort(&runs.list, by_turn);
     FOR_EACH (next, runs.list.items, runs.list.count)
         begin(next);
     vec_deinit(&runs.list);

@@ -109,8 +109,7 @@ static void give_up(struct purger *p, int dir, int64_t bytes)
     const struct deleted_topic *rows = image_deleted_topics(img, &count);
     FOR_EACH (row, rows, count)
         vec_push(&sorted, *row);
-    if (sorted.count > 0)
-        qsort(sorted.items, sorted.count, sizeof(*rows), oldest_first);
+    vec_sort(&sorted, oldest_first);
     for (size_t i = 0; i < sorted.count && bytes > 0 && !work_queue_is_stopped(p->queue); i++) {
         const struct deleted_topic *row = &sorted.items[i];
         struct image *now = quorum_image(p->parts.quorum);

@@ -193,8 +193,7 @@ HANDLER(describe_log_dirs)
         return;
     struct search s = {.req = req, .loaded = replicas_loaded(req->node->replicas)};
     replicas_each(req->node->replicas, look_at, &s);
-    if (s.list.count > 0)
-        qsort(s.list.items, s.list.count, sizeof(*s.list.items), compare_found);
+    vec_sort(&s.list, compare_found);
     int count = replicas_dirs_count(req->node->replicas);
     out->results = describe_log_dirs_result_array(&req->arena, count);
     out->results_count = count;

@@ -76,8 +76,7 @@ struct causes causes_read(const struct image *img, struct troubles *t, struct ar
 {
     struct trouble_list list = {0};
     troubles_list_all(t, &list);
-    if (list.all.count > 0)
-        qsort(list.all.items, list.all.count, sizeof(*list.all.items), by_subject);
+    vec_sort(&list.all, by_subject);
     size_t brokers = img != NULL ? (size_t)img->brokers_count : 0;
     struct causes c = {.rows = arena_need(arena, (brokers + list.all.count) * sizeof(*c.rows))};
     for (size_t i = 0; i < brokers; i++) {

@@ -19,8 +19,7 @@ void compact_txns_init(struct compact_txns *t, const struct aborted_txn *aborted
     FOR_EACH (txn, aborted, (ptrdiff_t)count)
         if (txn->last_offset >= from)
             vec_push(&t->aborted, *txn);
-    if (t->aborted.count > 0)
-        qsort(t->aborted.items, t->aborted.count, sizeof(*t->aborted.items), by_first_offset);
+    vec_sort(&t->aborted, by_first_offset);
 }
 
 void compact_txns_deinit(struct compact_txns *t)

@@ -259,8 +259,7 @@ static int real_list(void *arg, const char *path, int (*each)(void *each_arg, co
     int err = -errno;
     closedir(dir);
 
-    if (names.count > 0)
-        qsort(names.items, names.count, sizeof(char *), name_compare);
+    vec_sort(&names, name_compare);
     for (size_t i = 0; i < names.count; i++) {
         if (err == 0)
             err = each(each_arg, names.items[i]);

@@ -78,10 +78,8 @@ struct schema_plan schema_plan_make(const struct listing *l, const struct image 
     }
     MAP_FOR_EACH (entry, &l->settings)
         settings_add(&p, img, entry->key, *(const struct subject_settings *)entry->value);
-    if (p.drops.count > 0)
-        qsort(p.drops.items, p.drops.count, sizeof(*p.drops.items), by_id_down);
-    if (p.puts.count > 0)
-        qsort(p.puts.items, p.puts.count, sizeof(*p.puts.items), by_id);
+    vec_sort(&p.drops, by_id_down);
+    vec_sort(&p.puts, by_id);
     return p;
 }
 

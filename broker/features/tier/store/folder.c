@@ -203,8 +203,7 @@ ORDER_BY(by_text, struct store_key, text)
 /* Keeps one key more than a list has, which shows that there are more. */
 static void keep_first(struct store_call *call)
 {
-    if (call->keys.count > 0)
-        qsort(call->keys.items, call->keys.count, sizeof(*call->keys.items), by_text);
+    vec_sort(&call->keys, by_text);
     call->keys.count = MIN(call->keys.count, (size_t)STORE_LIST_MAX + 1);
 }
 
