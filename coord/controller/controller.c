@@ -493,8 +493,8 @@ static bool can_return(const struct image *img, const struct image_topic *topic,
     int32_t preferred = p->replicas[0];
     /* The partition may have no leader although a member of its ISR is active. Then that replica
      * failed. */
-    return p->leader >= 0 && p->leader != preferred && image_replica_able(img, p, preferred) &&
-           demotion_of(img, topic->id, index, preferred) == DEMOTION_NONE &&
+    return p->leader >= 0 && p->leader != preferred &&
+           replica_standing(img, topic->id, index, p, preferred) == DEMOTION_NONE &&
            ids_contain(p->isr, p->isr_count, preferred);
 }
 

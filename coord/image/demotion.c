@@ -107,6 +107,18 @@ enum demotion_kind demotion_of(const struct image *img, struct uuid topic_id, in
     return (enum demotion_kind)of_replica(img, topic_id, index, node_id)->kind;
 }
 
+enum demotion_kind broker_standing(const struct image *img, int32_t node_id)
+{
+    return image_broker_active(img, node_id) ? broker_demotion(img, node_id) : DEMOTION_AWAY;
+}
+
+enum demotion_kind replica_standing(const struct image *img, struct uuid topic_id, int32_t index,
+                                    const struct image_partition *p, int32_t node_id)
+{
+    return image_replica_able(img, p, node_id) ? demotion_of(img, topic_id, index, node_id)
+                                               : DEMOTION_AWAY;
+}
+
 /* --- Who leads --- */
 
 bool demotion_fails_over(const struct image *img, struct uuid topic_id, int32_t index,
@@ -148,8 +160,7 @@ static const int STAYS_UP_TO[DEMOTION_KINDS] = {
 
 static bool is_only_slow(const struct isr_facts *f, int32_t node_id)
 {
-    return demotion_of(f->img, f->topic_id, f->index, node_id) == DEMOTION_SLOW &&
-           image_replica_able(f->img, f->p, node_id);
+    return replica_standing(f->img, f->topic_id, f->index, f->p, node_id) == DEMOTION_SLOW;
 }
 
 /* The worst kind that stays for the end of a move. While other replicas are still being copied, the

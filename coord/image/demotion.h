@@ -29,6 +29,9 @@ enum demotion_kind {
     DEMOTION_KINDS,
 };
 
+/* Only a standing: it is unknown, down or stopping, or its replica is offline. */
+#define DEMOTION_AWAY DEMOTION_KINDS
+
 #define DEMOTION_CAUSE_SIZE 400 /* with the final NUL */
 
 /* "slow", "unreached" or "stuck"; "" for DEMOTION_NONE. */
@@ -50,6 +53,10 @@ static inline bool broker_is_relieved(const struct image *img, int32_t node_id)
 }
 enum demotion_kind demotion_of(const struct image *img, struct uuid topic_id, int32_t index,
                                int32_t node_id);
+/* One scale for all that can be wrong with a broker or a replica: its demotion, or worse. */
+enum demotion_kind broker_standing(const struct image *img, int32_t node_id);
+enum demotion_kind replica_standing(const struct image *img, struct uuid topic_id, int32_t index,
+                                    const struct image_partition *p, int32_t node_id);
 /* Replicas with a lower rank are better leaders. A replica that is not demoted has 0. */
 int demotion_rank(const struct image *img, struct uuid topic_id, int32_t index, int32_t node_id);
 bool demotion_fails_over(const struct image *img, struct uuid topic_id, int32_t index,

@@ -38,12 +38,12 @@ static bool has_demoted_member(const struct image *img, const struct image_parti
 /* True when nothing has to change: the leader and all members of the ISR are active and well. */
 static bool settled(const struct image *img, const struct image_partition *p, int32_t unclean)
 {
-    if (!image_broker_active(img, p->leader) || has_demoted_member(img, p))
+    if (!image_broker_active(img, p->leader))
         return false;
     if (ids_contain(p->elr, p->elr_count, unclean))
         return false;
     for (int i = 0; i < p->isr_count; i++) {
-        if (!image_broker_active(img, p->isr[i]))
+        if (broker_standing(img, p->isr[i]) != DEMOTION_NONE)
             return false;
     }
     return true;

@@ -7,27 +7,20 @@ struct slot_load {
     int slots;
 };
 
-/* Only the active brokers with the mildest demotion coordinate. Usually that is none. */
-static int mildest_demotion(const struct image *img)
+/* Only the brokers with the best standing coordinate, and none that is away. */
+static enum demotion_kind best_standing(const struct image *img)
 {
-    int mildest = DEMOTION_KINDS;
+    enum demotion_kind best = DEMOTION_STUCK;
     FOR_EACH (b, img->brokers, img->brokers_count)
-        if (image_broker_active(img, (*b)->node_id))
-            mildest = MIN(mildest, (*b)->demotion.kind);
-    return mildest;
+        best = MIN(best, broker_standing(img, (*b)->node_id));
+    return best;
 }
 
-static bool coordinates(const struct image *img, int32_t node_id, int mildest)
-{
-    return image_broker_active(img, node_id) &&
-           image_find_broker(img, node_id)->demotion.kind == mildest;
-}
-
-static int loads_of(const struct image *img, int mildest, struct slot_load *loads)
+static int loads_of(const struct image *img, enum demotion_kind best, struct slot_load *loads)
 {
     int count = 0;
     FOR_EACH (b, img->brokers, img->brokers_count) {
-        if (coordinates(img, (*b)->node_id, mildest))
+        if (broker_standing(img, (*b)->node_id) == best)
             loads[count++] = (struct slot_load){.node_id = (*b)->node_id};
     }
     for (int i = 0; i < COORDINATOR_SLOTS; i++) {
@@ -77,11 +70,11 @@ void slots_assign(struct apply *a)
 {
     size_t brokers = (size_t)a->m->img->brokers_count;
     struct slot_load *loads = arena_need(a->arena, (brokers + 1) * sizeof(*loads));
-    int mildest = mildest_demotion(a->m->img);
-    int count = loads_of(a->m->img, mildest, loads);
+    enum demotion_kind best = best_standing(a->m->img);
+    int count = loads_of(a->m->img, best, loads);
     for (int slot = 0; slot < COORDINATOR_SLOTS; slot++) {
         int32_t owner = a->m->img->slots[slot].node_id;
-        if (coordinates(a->m->img, owner, mildest) || (count == 0 && owner < 0))
+        if (broker_standing(a->m->img, owner) == best || (count == 0 && owner < 0))
             continue;
         struct slot_load *to = least(loads, count);
         move(a, slot, count > 0 ? to->node_id : -1);

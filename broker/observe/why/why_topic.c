@@ -66,8 +66,7 @@ static bool move_goes_on(const struct image *img, const struct image_topic *topi
     for (int i = 0; i < p->replicas_count; i++) {
         int32_t id = p->replicas[i];
         if (ids_contain(p->isr, p->isr_count, id) ||
-            (image_broker_here(img, id) && !ids_contain(p->offline, p->offline_count, id) &&
-             demotion_of(img, topic->id, index, id) != DEMOTION_STUCK))
+            replica_standing(img, topic->id, index, p, id) < DEMOTION_STUCK)
             working |= 1u << i;
     }
     int min_isr = (int)topic_config_number(img, topic, "min.insync.replicas", NULL);
