@@ -31,12 +31,10 @@ struct restart {
 static bool reserve_joins(struct restart *r, const struct image_topic *topic, int32_t index)
 {
     const struct image_partition *p = &topic->partitions[index];
-    uint32_t reserve = partition_in_reserve(r->img, topic, index);
     int64_t least = INT64_MAX;
-    for (int i = 0; i < p->replicas_count; i++) {
-        const struct reach_backlog *b =
-            reach_find_backlog(r->reach, topic->id, index, p->replicas[i]);
-        if (b != NULL && reserve >> i & 1)
+    FOR_EACH (id, p->replicas, p->replicas_count) {
+        const struct reach_backlog *b = reach_find_backlog(r->reach, topic->id, index, *id);
+        if (b != NULL && replica_is_in_reserve(r->img, topic, index, *id))
             least = MIN(least, b->behind_ms > BEHIND_MS_MAX ? b->bytes : 0);
     }
     if (least == INT64_MAX)
@@ -112,11 +110,13 @@ static bool links_check(const struct restart *r)
 {
     int broken = 0;
     FOR_EACH (n, r->reach->nodes.items, r->reach->nodes.count) {
+        if (!remains(r, n->node_id))
+            continue;
         if (n->answer == REACH_OLDER)
             buffer_printf(r->out,
                           "unknown   node %d has an older version, which cannot try its links\n",
                           n->node_id);
-        if (n->answer == REACH_SILENT && remains(r, n->node_id) && broken++ < SHOWN_MAX)
+        if (n->answer == REACH_SILENT && broken++ < SHOWN_MAX)
             buffer_printf(r->out, "wait      node %d could not be asked about its links: %s\n",
                           n->node_id, n->error);
     }

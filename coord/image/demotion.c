@@ -229,23 +229,12 @@ uint32_t partition_absent(const struct image *img, const struct image_topic *top
     return absent;
 }
 
-static bool is_in_reserve(const struct image *img, const struct image_topic *topic, int32_t index,
-                          int32_t node_id)
+bool replica_is_in_reserve(const struct image *img, const struct image_topic *topic, int32_t index,
+                           int32_t node_id)
 {
     struct isr_facts f = {
         .img = img, .p = &topic->partitions[index], .topic_id = topic->id, .index = index};
     return is_only_slow(&f, node_id) && is_excluded(img, topic, index, node_id);
-}
-
-uint32_t partition_in_reserve(const struct image *img, const struct image_topic *topic,
-                              int32_t index)
-{
-    const struct image_partition *p = &topic->partitions[index];
-    uint32_t reserve = 0;
-    for (int i = 0; i < p->replicas_count; i++)
-        if (is_in_reserve(img, topic, index, p->replicas[i]))
-            reserve |= 1u << i;
-    return reserve;
 }
 
 bool replica_is_behind(const struct image *img, const struct image_topic *topic, int32_t index,
@@ -253,5 +242,6 @@ bool replica_is_behind(const struct image *img, const struct image_topic *topic,
 {
     const struct image_partition *p = &topic->partitions[index];
     return !ids_contain(p->isr, p->isr_count, node_id) &&
-           (level_of(img) < LEVEL_MILD_DEMOTIONS || !is_in_reserve(img, topic, index, node_id));
+           (level_of(img) < LEVEL_MILD_DEMOTIONS ||
+            !replica_is_in_reserve(img, topic, index, node_id));
 }

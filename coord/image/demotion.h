@@ -82,9 +82,9 @@ int demotion_thin_out(const struct isr_facts *f, int32_t *isr, int count);
 /* The replicas that may not join the ISR now, with one bit for each position: they are down,
  * stopping, offline or demoted. */
 uint32_t partition_absent(const struct image *img, const struct image_topic *topic, int32_t index);
-/* Those of them that are only slow. They follow the leader, and join when they are needed. */
-uint32_t partition_in_reserve(const struct image *img, const struct image_topic *topic,
-                              int32_t index);
+/* Whether it is one of them, but only slow. It follows the leader, and joins when it is needed. */
+bool replica_is_in_reserve(const struct image *img, const struct image_topic *topic, int32_t index,
+                           int32_t node_id);
 /* Whether the replica is neither in the ISR, nor a slow one that a move would let in. */
 bool replica_is_behind(const struct image *img, const struct image_topic *topic, int32_t index,
                        int32_t node_id);

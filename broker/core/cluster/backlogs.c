@@ -26,11 +26,9 @@ void backlogs_add(struct reach *to, struct replicas *replicas, const struct imag
     FOR_EACH (topic, img->topics, img->topics_count) {
         for (int32_t i = 0; i < (*topic)->partitions_count; i++) {
             const struct image_partition *p = &(*topic)->partitions[i];
-            uint32_t reserve = p->leader == self ? partition_in_reserve(img, *topic, i) : 0;
-            for (int k = 0; reserve >> k != 0; k++)
-                if (reserve >> k & 1)
-                    backlog_add(to, replicas,
-                                (struct reach_backlog){(*topic)->id, i, p->replicas[k], 0, 0});
+            FOR_EACH (id, p->replicas, p->replicas_count)
+                if (p->leader == self && replica_is_in_reserve(img, *topic, i, *id))
+                    backlog_add(to, replicas, (struct reach_backlog){(*topic)->id, i, *id, 0, 0});
         }
     }
 }

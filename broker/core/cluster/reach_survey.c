@@ -8,7 +8,6 @@
 #include "broker/core/cluster/backlogs.h"
 #include "coord/controller/report.h"
 #include "coord/image/cordon.h"
-#include "coord/image/demotion.h"
 #include "proto/base/ids.h"
 #include "proto/base/order.h"
 #include "proto/messages.h"
@@ -28,6 +27,7 @@ struct reach_survey {
     struct quorum_status status;
     struct reach found;
     int64_t ask_ms;
+    bool wants_backlogs;
     bool needs_majority; /* if too few voters answer, the fenced ones are asked, too */
     int open;            /* calls without an answer, plus one at the beginning */
 };
@@ -44,8 +44,6 @@ static struct reach_survey *survey_new(const struct reach_question *q)
     *s =
         (struct reach_survey){.q = *q, .img = quorum_image(q->quorum), .ask_ms = ASK_MS, .open = 1};
     quorum_status(q->quorum, &s->status);
-    if (q->replicas != NULL)
-        backlogs_add(&s->found, q->replicas, s->img, q->self);
     return s;
 }
 
@@ -152,6 +150,20 @@ void reach_try(const struct reach_question *q, const int32_t *nodes, int count)
 
 /* --- The links of others --- */
 
+static void rows_take(struct reach *found, int32_t node_id, const struct cluster_status_response *r)
+{
+    FOR_EACH (row, r->cuts, MIN(r->cuts_count, 2 * QUORUM_MEMBERS_MAX)) {
+        struct reach_cut cut = {node_id, row->peer, row->controller_port, ""};
+        snprintf(cut.error, sizeof(cut.error), SLICE_FMT, SLICE_ARG(row->error));
+        vec_push(&found->cuts, cut);
+    }
+    FOR_EACH (b, r->backlogs, r->backlogs_count) {
+        struct reach_backlog backlog = {b->topic_id, b->partition, b->node,
+                                        MIN(MAX(b->bytes, 0), BACKLOG_BYTES_MAX), b->behind_ms};
+        vec_push(&found->backlogs, backlog);
+    }
+}
+
 static void told(void *arg, int err, const void *response)
 {
     struct reach_call *call = arg;
@@ -159,22 +171,13 @@ static void told(void *arg, int err, const void *response)
     struct reach *found = &call->survey->found;
     struct reach_node node = {.node_id = call->node_id, .answer = REACH_SILENT};
     const char *error = error_of(call, err, r);
-    if (error != NULL)
+    if (error != NULL) {
         snprintf(node.error, sizeof(node.error), "%s", error);
-    else
+    } else {
         node.answer = r->tried_by >= 0 ? REACH_TRIED : REACH_OLDER;
+        rows_take(found, call->node_id, r);
+    }
     vec_push(&found->nodes, node);
-    for (int32_t i = 0; error == NULL && i < MIN(r->cuts_count, 2 * QUORUM_MEMBERS_MAX); i++) {
-        struct reach_cut cut = {call->node_id, r->cuts[i].peer, r->cuts[i].controller_port, ""};
-        snprintf(cut.error, sizeof(cut.error), SLICE_FMT, SLICE_ARG(r->cuts[i].error));
-        vec_push(&found->cuts, cut);
-    }
-    for (int32_t i = 0; error == NULL && i < r->backlogs_count; i++) {
-        const struct cluster_status_backlog *b = &r->backlogs[i];
-        struct reach_backlog backlog = {b->topic_id, b->partition, b->node,
-                                        MIN(MAX(b->bytes, 0), BACKLOG_BYTES_MAX), b->behind_ms};
-        vec_push(&found->backlogs, backlog);
-    }
     call_free(call);
 }
 
@@ -190,7 +193,7 @@ static void node_ask(struct reach_survey *s, int32_t id, int32_t *nodes, int cou
                                         .tries = true,
                                         .try_nodes = nodes,
                                         .try_nodes_count = count,
-                                        .wants_backlogs = s->q.replicas != NULL};
+                                        .wants_backlogs = s->wants_backlogs};
     bool controller_port = one_votes(s, id) || !both_are_brokers(s, id);
     peers_call(s->q.peers, s->q.thread, s->img,
                &(struct peers_call){id, controller_port ? PEERS_CONTROLLER : PEERS_AS_NODE,
@@ -216,18 +219,15 @@ static int nodes_up(const struct reach_survey *s, int32_t except, int32_t *out, 
     return count;
 }
 
-void reach_survey_without(const struct reach_question *q, int32_t node_id)
+void reach_survey_all(const struct reach_question *q, struct replicas *own)
 {
     struct reach_survey *s = survey_new(q);
     int32_t nodes[QUORUM_MEMBERS_MAX];
-    int count = nodes_up(s, node_id, nodes, QUORUM_MEMBERS_MAX);
-    for (int i = 0; i < count; i++)
-        node_ask(s, nodes[i], nodes, count);
-    bool demoted = false;
+    int count = nodes_up(s, -1, nodes, QUORUM_MEMBERS_MAX);
+    s->wants_backlogs = true;
+    backlogs_add(&s->found, own, s->img, q->self);
     FOR_EACH (id, nodes, count)
-        demoted = demoted || broker_is_demoted(s->img, *id);
-    if (demoted && image_broker_here(s->img, node_id))
-        node_ask(s, node_id, NULL, 0);
+        node_ask(s, *id, nodes, count);
     survey_release(s);
 }
 

@@ -21,14 +21,12 @@ struct reach_question {
     /* Called once on that thread, maybe at once. `r` is valid during the call. */
     void (*done)(void *arg, const struct reach *r);
     void *arg;
-    struct replicas *replicas; /* NULL: their backlogs are not wanted */
 };
 
 /* Tries the links from this node to these nodes. */
 void reach_try(const struct reach_question *q, const int32_t *nodes, int count) ON(NET);
-/* Lets all nodes that are up, but for one, try their links to each other. All leaders tell
- * their backlogs. */
-void reach_survey_without(const struct reach_question *q, int32_t node_id) ON(NET);
+/* Lets all nodes that are up try their links to each other, and tell their backlogs. */
+void reach_survey_all(const struct reach_question *q, struct replicas *own) ON(NET);
 /* Asks only who is there: the nodes that should be up, and enough voters to know whether there is
  * a majority. */
 void reach_roll_call(const struct reach_question *q) ON(NET);

@@ -1,6 +1,7 @@
 /* ClusterStatus: a readable report of what this node knows about the cluster. */
 #include <sys/utsname.h>
 
+#include "broker/core/cluster/backlogs.h"
 #include "broker/core/cluster/own_verdict.h"
 #include "broker/core/cluster/reach_survey.h"
 #include "broker/core/requests/request.h"
@@ -81,10 +82,18 @@ static void cuts_fill(struct request *req, const struct reach *reach)
             .peer = cut->to,
             .controller_port = cut->controller_port,
             .error = arena_copy(&req->arena, slice_from_text(cut->error))};
-    out->backlogs = cluster_status_backlog_array(&req->arena, (int32_t)reach->backlogs.count);
-    FOR_EACH (b, reach->backlogs.items, reach->backlogs.count)
+}
+
+static void backlogs_fill(struct request *req)
+{
+    struct cluster_status_response *out = req->out;
+    struct reach own = {0};
+    backlogs_add(&own, req->node->replicas, req->image, req->node->self.id);
+    out->backlogs = cluster_status_backlog_array(&req->arena, (int32_t)own.backlogs.count);
+    FOR_EACH (b, own.backlogs.items, own.backlogs.count)
         out->backlogs[out->backlogs_count++] = (struct cluster_status_backlog){
             b->topic_id, b->partition, b->node_id, b->bytes, b->behind_ms};
+    reach_deinit(&own);
 }
 
 static void links_tried(void *arg, const struct reach *reach)
@@ -105,18 +114,14 @@ static void links_try(struct request *req, const struct cluster_status_request *
 {
     thread_assert(&NET);
     struct node *n = req->node;
-    struct reach_question q = {n->self.id,
-                               n->quorum,
-                               n->peers,
-                               req->thread,
-                               links_tried,
-                               req,
-                               !in->tries || in->wants_backlogs ? n->replicas : NULL};
+    struct reach_question q = {n->self.id, n->quorum, n->peers, req->thread, links_tried, req};
+    if (in->wants_backlogs)
+        backlogs_fill(req);
     request_hold(req);
     if (in->tries)
         reach_try(&q, in->try_nodes, in->try_nodes_count);
     else
-        reach_survey_without(&q, in->restart_of);
+        reach_survey_all(&q, n->replicas);
 }
 
 static void roll_called(void *arg, const struct reach *roll)
@@ -142,7 +147,7 @@ HANDLER(cluster_status)
     if (known && !in->tries && in->restart_of < 0 && (in->calls_roll || !in->brief)) {
         request_hold(req);
         reach_roll_call(&(struct reach_question){n->self.id, n->quorum, n->peers, req->thread,
-                                                 roll_called, req, NULL});
+                                                 roll_called, req});
         return;
     }
     facts_fill(req, NULL);

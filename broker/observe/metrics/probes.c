@@ -72,7 +72,7 @@ static void survey(void *arg)
     thread_assert(&NET);
     struct probes *p = arg;
     reach_survey_own(&(struct reach_question){p->from.self->id, p->from.quorum, p->from.peers,
-                                              p->from.thread, surveyed, p, NULL});
+                                              p->from.thread, surveyed, p});
 }
 
 static void survey_start(struct probes *p)

@@ -203,8 +203,7 @@ enum error_code gather_begin(const struct gathering *wanted, struct slice cursor
     g->open = g->merge.count + g->question.explains;
     if (g->question.explains)
         reach_roll_call(&(struct reach_question){g->parts->self->id, g->parts->quorum,
-                                                 g->parts->peers, req->thread, roll_called, g,
-                                                 NULL});
+                                                 g->parts->peers, req->thread, roll_called, g});
     for (int i = 1; i < g->merge.count; i++) {
         struct call *call = arena_need(&req->arena, sizeof(*call));
         *call = (struct call){.g = g, .source = &g->merge.sources[i]};

@@ -50,7 +50,12 @@ static uint32_t absent(struct kit *k)
 
 static uint32_t in_reserve(struct kit *k)
 {
-    return partition_in_reserve(kit_image(k), image_find_topic(kit_image(k), SLICE("t")), 0);
+    const struct image_topic *t = image_find_topic(kit_image(k), SLICE("t"));
+    uint32_t reserve = 0;
+    for (int i = 0; i < t->partitions->replicas_count; i++)
+        reserve |= (uint32_t)replica_is_in_reserve(kit_image(k), t, 0, t->partitions->replicas[i])
+                   << i;
+    return reserve;
 }
 
 static int slots_of(struct kit *k, int32_t id)
