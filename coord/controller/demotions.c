@@ -321,8 +321,8 @@ static void replaced_drop(struct demotions *d, const struct image *img)
 {
     for (size_t i = d->brokers.count; i-- > 0;) {
         struct watched *w = d->brokers.items[i];
-        const struct image_broker *b = image_find_broker(img, w->seen.node_id);
-        if (b == NULL || b->epoch != w->epoch || b->shutting_down) {
+        const struct image_broker *b = image_find_registration(img, w->seen.node_id, w->epoch);
+        if (b == NULL || b->shutting_down) {
             watched_free(w);
             vec_remove(&d->brokers, i);
         }

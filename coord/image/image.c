@@ -527,6 +527,13 @@ const struct image_broker *image_find_broker(const struct image *img, int32_t no
                                                                            : NULL;
 }
 
+const struct image_broker *image_find_registration(const struct image *img, int32_t node_id,
+                                                   int64_t epoch)
+{
+    const struct image_broker *b = image_find_broker(img, node_id);
+    return b != NULL && b->epoch == epoch ? b : NULL;
+}
+
 bool image_broker_active(const struct image *img, int32_t node_id)
 {
     const struct image_broker *b = image_find_broker(img, node_id);

@@ -143,6 +143,9 @@ const struct image_partition *image_find_partition(const struct image_topic *top
 int32_t image_leader_of(const struct image *img, struct uuid topic_id, int32_t index);
 bool image_leader_moves_away(const struct image_partition *p);
 const struct image_broker *image_find_broker(const struct image *img, int32_t node_id);
+/* NULL also if the broker has registered again since. */
+const struct image_broker *image_find_registration(const struct image *img, int32_t node_id,
+                                                   int64_t epoch);
 /* True for a broker that is registered and not fenced. It may be shutting down. */
 bool image_broker_here(const struct image *img, int32_t node_id);
 /* NULL when the broker has no such listener. */

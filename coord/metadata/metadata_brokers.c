@@ -161,8 +161,9 @@ enum error_code apply_fence_brokers(struct apply *a, const struct fence_brokers 
 {
     bool changed = false;
     FOR_EACH (dead, c->brokers, c->brokers_count) {
-        const struct image_broker *b = image_find_broker(a->m->img, dead->node_id);
-        if (b != NULL && b->epoch == dead->broker_epoch)
+        const struct image_broker *b =
+            image_find_registration(a->m->img, dead->node_id, dead->broker_epoch);
+        if (b != NULL)
             changed = state_store(a, dead->node_id, true, b->shutting_down) || changed;
     }
     if (changed)

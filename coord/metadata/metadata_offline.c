@@ -44,8 +44,7 @@ void replicas_return(struct apply *a, int32_t node_id)
 
 static enum error_code check_broker(struct apply *a, int32_t node_id, int64_t broker_epoch)
 {
-    const struct image_broker *b = image_find_broker(a->m->img, node_id);
-    if (b == NULL || b->epoch != broker_epoch)
+    if (image_find_registration(a->m->img, node_id, broker_epoch) == NULL)
         return apply_refuse(a->reason, ERR_STALE_BROKER_EPOCH,
                             "The broker was registered again since");
     return ERR_NONE;

@@ -97,8 +97,7 @@ void topic_reconsider(struct apply *a, struct uuid topic_id)
 static enum error_code check_epochs(const struct image *img, const struct alter_partition *c,
                                     const struct image_partition *p, char reason[REASON_SIZE])
 {
-    const struct image_broker *leader = image_find_broker(img, c->node_id);
-    if (leader == NULL || leader->epoch != c->broker_epoch)
+    if (image_find_registration(img, c->node_id, c->broker_epoch) == NULL)
         return apply_refuse(reason, ERR_STALE_BROKER_EPOCH, "Another registration is current");
     if (c->leader_epoch > p->leader_epoch || c->partition_epoch > p->partition_epoch)
         return apply_refuse(reason, ERR_NOT_CONTROLLER,

@@ -127,8 +127,7 @@ static void absent_drop(struct pings *p, const struct image *img) ON(NET)
 {
     for (size_t i = p->peers.count; i-- > 0;) {
         struct pinged *peer = p->peers.items[i];
-        const struct image_broker *b = image_find_broker(img, peer->node_id);
-        if (b == NULL || b->epoch != peer->epoch) {
+        if (image_find_registration(img, peer->node_id, peer->epoch) == NULL) {
             vec_remove(&p->peers, i);
             pinged_free(peer);
         } else if (!image_broker_here(img, peer->node_id)) {
