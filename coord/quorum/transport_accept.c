@@ -134,8 +134,7 @@ static void address_complete(struct incoming *in)
     struct transport_hello *hello = &in->hello;
     if (address_split(hello->address, &a) && peer[0] != '\0' &&
         (a.host[0] == '\0' || strcmp(a.host, "0.0.0.0") == 0 || strcmp(a.host, "::") == 0))
-        snprintf(hello->address, sizeof(hello->address), strchr(peer, ':') ? "[%s]:%d" : "%s:%d",
-                 peer, a.port);
+        address_join(peer, a.port, hello->address, sizeof(hello->address));
 }
 
 static void peer_text(int fd, char host[NI_MAXHOST])

@@ -48,6 +48,11 @@ bool address_split(const char *text, struct address *out)
     return address_parse(slice_from_text(text), ADDRESS_NEEDS_PORT, out);
 }
 
+void address_join(const char *host, int32_t port, char *out, size_t size)
+{
+    snprintf(out, size, strchr(host, ':') != NULL ? "[%s]:%d" : "%s:%d", host, port);
+}
+
 bool address_next(struct slice *rest, struct slice *entry)
 {
     struct slice all = *rest;

@@ -20,6 +20,8 @@ bool address_parse(struct slice text, int32_t default_port, struct address *out)
 bool address_of_broker(struct slice text, int32_t default_port, struct address *out) MUST_CHECK;
 /* For the address of a node, which always has its port. */
 bool address_split(const char *text, struct address *out) MUST_CHECK;
+/* Writes HOST:PORT, an IPv6 host in brackets. */
+void address_join(const char *host, int32_t port, char *out, size_t size);
 /* Like names_next(), for a client's brokers. As in librdkafka, a blank may stand for a comma. */
 bool address_next(struct slice *rest, struct slice *entry);
 /* Java ignores the name. But nobody who writes SSL there means to go without it. */

@@ -90,8 +90,7 @@ static void leader_guess(struct link *l, struct quorum_status *status)
         return;
     status->leader = false;
     status->leader_id = id;
-    snprintf(status->leader_address, sizeof(status->leader_address),
-             strchr(host, ':') != NULL ? "[%.260s]:%d" : "%.260s:%d", host, port);
+    address_join(host, port, status->leader_address, sizeof(status->leader_address));
 }
 
 /* Connects the clients to the current leader. Returns false if no leader is known. */

@@ -22,6 +22,7 @@
 #include "proto/base/tcp_options.h"
 #include "proto/base/wakeup.h"
 #include "proto/client/exchange.h"
+#include "proto/text/address.h"
 
 #define ANSWER_BYTES_MAX (256u << 20)
 #define ARENA_GROWTH_MAX 64u
@@ -366,7 +367,7 @@ bool client_is(const struct client *c, const char *host, int32_t port)
 
 void client_address(const struct client *c, char *out, size_t size)
 {
-    snprintf(out, size, strchr(c->host, ':') != NULL ? "[%s]:%d" : "%s:%d", c->host, c->port);
+    address_join(c->host, c->port, out, size);
 }
 
 int64_t client_moved_ms(const struct client *c)
