@@ -28,6 +28,7 @@
 #define RETRY_LEAVING_MS    5 /* producers wait for what this node still leads */
 #define FORWARD_TIMEOUT_MS  2000
 #define GUESS_MS            400
+#define NEVER               INT64_MAX
 #define MEASURING_MS        250
 #define TELL_MS             1000
 #define SHUTDOWN_LOOK_MS    100
@@ -45,7 +46,7 @@ struct link {
     struct read_lease *reads;
     int64_t term;     /* of the quorum, as this node knows it */
     int32_t named_id; /* its leader, likewise */
-    int64_t lost_ms;  /* since when it knows no controller that takes its hellos; 0: it does */
+    int64_t guess_ms; /* when it tries another voter; NEVER while a controller takes its hellos */
     unsigned guesses; /* voters that it has tried in place of that leader */
     bool hello_out;
     bool hello_again;
@@ -75,11 +76,11 @@ static void leader_guess(struct link *l, struct quorum_status *status)
     if (leads || status->term != l->term || status->leader_id != l->named_id) {
         l->term = status->term;
         l->named_id = status->leader_id;
-        l->lost_ms = l->guesses = 0;
+        l->guess_ms = NEVER;
+        l->guesses = 0;
     }
-    int64_t now_ms = clock_monotonic_ms();
-    if (l->lost_ms != 0 && now_ms - l->lost_ms >= GUESS_MS) {
-        l->lost_ms = 0;
+    if (clock_monotonic_ms() >= l->guess_ms) {
+        l->guess_ms = NEVER;
         l->guesses++;
     }
     if (l->guesses == 0 || status->voters_count == 0)
@@ -127,8 +128,8 @@ static bool point_to_leader(struct link *l)
 static void lost_note(struct link *l)
 {
     struct image *img = wiring_image(l->parts.wiring);
-    if (l->lost_ms == 0 && img != NULL && level_of(img) >= LEVEL_DEMOTIONS)
-        l->lost_ms = clock_monotonic_ms();
+    if (img != NULL && level_of(img) >= LEVEL_DEMOTIONS)
+        l->guess_ms = MIN(l->guess_ms, clock_monotonic_ms() + GUESS_MS);
     image_unref(img);
 }
 
@@ -211,7 +212,7 @@ static void hello_answered(void *arg, int err, const void *response)
     if (err == 0 ? is_wrong_node(l, r) : l->guesses > 0)
         lost_note(l);
     else
-        l->lost_ms = 0;
+        l->guess_ms = NEVER;
     int64_t retry_ms = l->want_shutdown ? RETRY_LEAVING_MS : RETRY_MS;
     l->resets = err == -ECONNRESET ? l->resets + 1 : 0;
     int64_t next_ms = l->resets == 1 ? 0 : l->resets < RESETS_MAX ? retry_ms : REFUSED_MS;
@@ -474,6 +475,7 @@ struct link *link_start(const struct link_parts *parts)
 {
     struct link *l = mem_zalloc(sizeof(*l));
     l->parts = *parts;
+    l->guess_ms = NEVER;
     rest_init(&l->shutdown);
     net_call_wait(l->parts.thread, start_run, l);
     return l;

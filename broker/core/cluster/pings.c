@@ -15,6 +15,7 @@
 #define DOWN_MS             400 /* by this time the peer's machine has acknowledged a ping */
 #define BUSY_STALLS         15  /* a peer that gets its pings may be busy for so many stall times */
 #define OFTEN_MS            100
+#define NEVER               INT64_MAX
 
 struct pinged {
     struct pings *all;
@@ -25,7 +26,7 @@ struct pinged {
     int64_t sent_ms;
     bool blocked;          /* the last ping was refused or cut off, so the peer is not just busy */
     bool cut;              /* not even its machine has taken that ping */
-    int64_t unanswered_ms; /* when the oldest ping without an answer was sent; 0: none */
+    int64_t unanswered_ms; /* when the oldest ping without an answer was sent, or NEVER */
     uint32_t resent;       /* client_retransmissions() when the last ping was sent */
     uint32_t losses;       /* one bit for each of the last HEALTH_PINGS answers */
 };
@@ -76,7 +77,7 @@ static void answered(void *arg, int err, const void *response)
         peer->cut = err == -EHOSTUNREACH || err == -ENETUNREACH;
     }
     if (!is_silence(err)) {
-        peer->unanswered_ms = 0;
+        peer->unanswered_ms = NEVER;
         peer->losses = peer->losses << 1 | (client_retransmissions(peer->client) > peer->resent);
     }
     trouble_tell(peer, err);
@@ -88,7 +89,8 @@ static struct pinged *pinged_get(struct pings *p, const struct image_broker *b)
         if ((*peer)->node_id == b->node_id)
             return *peer;
     struct pinged *peer = mem_alloc(sizeof(*peer));
-    *peer = (struct pinged){.all = p, .node_id = b->node_id, .epoch = b->epoch};
+    *peer =
+        (struct pinged){.all = p, .node_id = b->node_id, .epoch = b->epoch, .unanswered_ms = NEVER};
     vec_push(&p->peers, peer);
     return peer;
 }
@@ -116,8 +118,7 @@ static void ping(struct pings *p, const struct image *img, const struct image_br
     peer->under_way = true;
     peer->sent_ms = p->sent_ms;
     peer->resent = client_retransmissions(peer->client);
-    if (peer->unanswered_ms == 0)
-        peer->unanswered_ms = p->sent_ms;
+    peer->unanswered_ms = MIN(peer->unanswered_ms, p->sent_ms);
     client_log_nothing(peer->client);
     client_send(peer->client, API_API_VERSIONS, version, &in, p->parts.stall_ms, answered, peer);
 }
@@ -131,7 +132,7 @@ static void absent_drop(struct pings *p, const struct image *img) ON(NET)
             vec_remove(&p->peers, i);
             pinged_free(peer);
         } else if (!image_broker_here(img, peer->node_id)) {
-            peer->unanswered_ms = 0;
+            peer->unanswered_ms = NEVER;
             troubles_clear(p->parts.self->troubles, TROUBLE_BROKER_PORT, peer->node_id, NULL);
         }
     }
@@ -166,7 +167,7 @@ void pings_turn(struct pings *p, const struct image *img, bool often)
 
 static int64_t silent_for_ms(const struct pinged *peer, int64_t now_ms)
 {
-    return peer->unanswered_ms != 0 ? now_ms - peer->unanswered_ms : 0;
+    return now_ms - MIN(peer->unanswered_ms, now_ms);
 }
 
 bool pings_most_are_down(struct pings *p)
