@@ -421,8 +421,7 @@ void controller_hello(struct controller *c, const struct image *img, int64_t now
     bool first = !connected(s);
     hello_of_registered(img, b, s, hello, now_ms, answer, fx);
     answer->common_index = common_index(c, img);
-    if (hello->health != NULL)
-        answer->advice = demotions_hear(&c->demotions, img, b, hello->health, now_ms);
+    answer->advice = demotions_hear(&c->demotions, img, b, &hello->health, now_ms);
     answer->fenced |= answer->advice.stale;
     if (first) /* fences may have waited for a living broker */
         (void)fence_dead(c, img, now_ms, fx);

@@ -82,7 +82,7 @@ struct controller_hello {
     bool want_shutdown;
     int64_t applied_index; /* index of the metadata whose roles the broker has taken over */
     uint64_t connection;   /* a number other than 0 for the connection that the hello came on */
-    const struct health_report *health; /* NULL: its software is older */
+    struct health_report health; /* older software measures nothing */
 };
 
 struct controller_answer {

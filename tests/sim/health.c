@@ -120,19 +120,19 @@ static void measure(struct sim *s, int n, struct message *m)
     m->folder =
         (struct health_folder){SLICE("/data"), still_ms,   s->healing ? 1000 : w->sync_ms[n] * 1000,
                                still_ms,       node->full, false};
-    m->health = (struct health_report){.folders = &m->folder,
-                                       .folders_count = 1,
-                                       .links = m->links,
-                                       .log_index = node->applied_index,
-                                       .roles_index = node->wired != NULL ? node->wired->index : -1,
-                                       .committed_index = s->index};
+    m->hello.health =
+        (struct health_report){.folders = &m->folder,
+                               .folders_count = 1,
+                               .links = m->links,
+                               .log_index = node->applied_index,
+                               .roles_index = node->wired != NULL ? node->wired->index : -1,
+                               .committed_index = s->index};
     for (int peer = 0; peer < s->plan.nodes && !s->healing; peer++) {
         bool lossy = w->sickness == LOSSY && is_harmed(s) && (n == w->victim || peer == w->victim);
         if (peer != n)
-            m->links[m->health.links_count++] = (struct health_link){
+            m->links[m->hello.health.links_count++] = (struct health_link){
                 peer, s->now_ms - w->worked_ms[n][peer], lossy ? HEALTH_PINGS / 5 : 0};
     }
-    m->hello.health = &m->health;
 }
 
 static void check_alone(struct world *w)

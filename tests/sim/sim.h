@@ -179,7 +179,6 @@ struct message {
     struct log_flush flush;
     struct controller_hello hello;
     struct image_endpoint endpoint;
-    struct health_report health;
     struct health_folder folder;
     struct health_link links[NODES_MAX];
     struct controller_answer answer;

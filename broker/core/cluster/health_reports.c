@@ -172,23 +172,21 @@ bool health_reports_take(struct health_reports *h, const struct broker_hello_res
     return changed;
 }
 
-const struct health_report *health_reports_read(const struct broker_hello_request *in,
-                                                int64_t committed_index, struct arena *arena)
+struct health_report health_reports_read(const struct broker_hello_request *in,
+                                         int64_t committed_index, struct arena *arena)
 {
-    struct health_report *r = arena_need(arena, sizeof(*r));
-    *r = (struct health_report){.log_index = in->log_index,
-                                .roles_index = in->applied_index,
-                                .committed_index = committed_index,
-                                .stood = {in->stood_ms, in->call_stood_ms},
-                                .listed = (uint64_t)in->listed_folders,
-                                .partitions = in->listed_partitions};
-    r->folders = arena_need(arena, sizeof(*r->folders) * (size_t)MAX(in->folders_count, 0));
+    struct health_report r = {.log_index = in->log_index,
+                              .roles_index = in->applied_index,
+                              .committed_index = committed_index,
+                              .stood = {in->stood_ms, in->call_stood_ms},
+                              .listed = (uint64_t)in->listed_folders,
+                              .partitions = in->listed_partitions};
+    r.folders = arena_need(arena, sizeof(*r.folders) * (size_t)MAX(in->folders_count, 0));
     FOR_EACH (f, in->folders, in->folders_count)
-        r->folders[r->folders_count++] = (struct health_folder){
+        r.folders[r.folders_count++] = (struct health_folder){
             f->path, f->stalled_ms, f->sync_us, f->sync_age_ms, f->full, f->failed};
-    r->links = arena_need(arena, sizeof(*r->links) * (size_t)MAX(in->links_count, 0));
+    r.links = arena_need(arena, sizeof(*r.links) * (size_t)MAX(in->links_count, 0));
     FOR_EACH (link, in->links, in->links_count)
-        r->links[r->links_count++] =
-            (struct health_link){link->peer, link->silent_ms, link->losses};
+        r.links[r.links_count++] = (struct health_link){link->peer, link->silent_ms, link->losses};
     return r;
 }

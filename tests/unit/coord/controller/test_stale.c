@@ -19,11 +19,11 @@ static void report(struct cluster *c, int32_t id)
     struct controller_hello h = hello_of(id, 1, 10 + (uint64_t)id, &endpoint);
     struct health_folder folder = {.path = SLICE("/a"), .sync_us = 1000};
     h.applied_index = id == STALE && c->stands_still ? 1 : b->k.index;
-    h.health = &(struct health_report){.folders = &folder,
-                                       .folders_count = 1,
-                                       .log_index = h.applied_index,
-                                       .roles_index = h.applied_index,
-                                       .committed_index = b->k.index};
+    h.health = (struct health_report){.folders = &folder,
+                                      .folders_count = 1,
+                                      .log_index = h.applied_index,
+                                      .roles_index = h.applied_index,
+                                      .committed_index = b->k.index};
     assert_int_equal(say(b, &h), ERR_NONE);
     int64_t lease_ms = controller_lease_ms(TIMEOUT, ELECTION) - b->answer.advice.lease_age_ms;
     if (id == STALE && !b->answer.fenced)
