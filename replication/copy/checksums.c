@@ -82,9 +82,9 @@ int checksums_write(const struct fs *fs, const char *dir, const struct checksums
     struct buffer text = {0};
     snprintf(path, sizeof(path), "%s/" CHECKSUMS_FILE, dir);
     encode(c, &text);
-    int err = fs_put_text(fs, path, (const char *)text.data);
+    int err = fs_put_synced_text(fs, path, (const char *)text.data);
     buffer_deinit(&text);
-    return err == 0 ? fs_sync_path(fs, path) : err;
+    return err;
 }
 
 int checksum_of_file(const struct fs *fs, const char *path, uint32_t *crc)

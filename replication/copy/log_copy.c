@@ -362,8 +362,7 @@ static int put_text(const struct log_copy *c, const char *name, const char *text
     if (c->to == NULL)
         return 0;
     snprintf(path, sizeof(path), "%s/%s", c->to, name);
-    int err = fs_put_text(c->fs, path, text);
-    return of_target(err == 0 ? fs_sync_path(c->fs, path) : err, out);
+    return of_target(fs_put_synced_text(c->fs, path, text), out);
 }
 
 /* A file that is missing has the checksum of an empty one. */

@@ -44,9 +44,7 @@ static void probe_run(void *arg)
     struct log_dir *dir = arg;
     char path[FS_PATH_MAX];
     snprintf(path, sizeof(path), "%s/" PROBE_NAME, dir->path);
-    int err = fs_put_text(dir->fs, path, "it works\n");
-    if (err == 0)
-        err = fs_sync_path(dir->fs, path);
+    int err = fs_put_synced_text(dir->fs, path, "it works\n");
     (void)dir->fs->remove(dir->fs->arg, path);
     if (err != 0)
         dirs_suspect(dir->owner, (int)(dir - dir->owner->dirs), err);

@@ -391,6 +391,11 @@ int fs_put_text(const struct fs *fs, const char *path, const char *text)
     return write_whole(fs, path, text, false);
 }
 
+int fs_put_synced_text(const struct fs *fs, const char *path, const char *text)
+{
+    return write_whole(fs, path, text, true);
+}
+
 int fs_sync_path(const struct fs *fs, const char *path)
 {
     struct fs_file file;
