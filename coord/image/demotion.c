@@ -63,7 +63,7 @@ const char *demotion_name(enum demotion_kind kind)
 
 static const struct image_demotion WELL;
 
-static const struct image_demotion *of_broker(const struct image *img, int32_t node_id)
+const struct image_demotion *demotion_of_broker(const struct image *img, int32_t node_id)
 {
     const struct image_broker *b = image_find_broker(img, node_id);
     return b != NULL ? &b->demotion : &WELL;
@@ -72,7 +72,7 @@ static const struct image_demotion *of_broker(const struct image *img, int32_t n
 static const struct image_demotion *of_replica(const struct image *img, struct uuid topic_id,
                                                int32_t index, int32_t node_id)
 {
-    const struct image_demotion *d = of_broker(img, node_id);
+    const struct image_demotion *d = demotion_of_broker(img, node_id);
     struct slice list = d->partitions;
     struct listed item = listed_of(topic_id, index);
     bool meant = slice_is_null(list) || bsearch(&item, list.data, list.size / sizeof(item),
@@ -82,7 +82,7 @@ static const struct image_demotion *of_replica(const struct image *img, struct u
 
 enum demotion_kind broker_demotion(const struct image *img, int32_t node_id)
 {
-    return (enum demotion_kind)of_broker(img, node_id)->kind;
+    return (enum demotion_kind)demotion_of_broker(img, node_id)->kind;
 }
 
 bool broker_is_demoted(const struct image *img, int32_t node_id)
@@ -97,7 +97,7 @@ bool broker_is_stuck(const struct image *img, int32_t node_id)
 
 enum demotion_kind broker_whole_demotion(const struct image *img, int32_t node_id)
 {
-    const struct image_demotion *d = of_broker(img, node_id);
+    const struct image_demotion *d = demotion_of_broker(img, node_id);
     return slice_is_null(d->partitions) ? (enum demotion_kind)d->kind : DEMOTION_NONE;
 }
 

@@ -36,6 +36,8 @@ enum demotion_kind {
 
 /* "slow", "unreached" or "stuck"; "" for DEMOTION_NONE. */
 const char *demotion_name(enum demotion_kind kind);
+/* Never NULL: a broker that is not registered has none. */
+const struct image_demotion *demotion_of_broker(const struct image *img, int32_t node_id);
 /* These three mean all replicas of the broker, or some. */
 enum demotion_kind broker_demotion(const struct image *img, int32_t node_id);
 bool broker_is_demoted(const struct image *img, int32_t node_id);

@@ -61,11 +61,12 @@ static const char *broker_news(const struct image_broker *was, const struct imag
     return is->shutting_down && !was->shutting_down ? "it is stopping" : NULL;
 }
 
-static void demotion_compare(struct diff *d, int32_t id, const struct image_demotion *was,
-                             const struct image_demotion *is)
+static void demotion_compare(struct diff *d, int32_t id)
 {
+    const struct image_demotion *was = demotion_of_broker(d->before, id);
+    const struct image_demotion *is = demotion_of_broker(d->now, id);
     bool demoted = is->kind != DEMOTION_NONE;
-    if (was->kind == is->kind && (!demoted || slice_equal(was->cause, is->cause)))
+    if (was->kind == is->kind && slice_equal(was->cause, is->cause))
         return;
     struct events_row row = {
         .kind = SLICE("health"),
@@ -74,7 +75,7 @@ static void demotion_compare(struct diff *d, int32_t id, const struct image_demo
         .old_value = slice_from_text(demotion_name((enum demotion_kind)was->kind)),
         .new_value = slice_from_text(demotion_name((enum demotion_kind)is->kind)),
         .details = demoted ? SLICE("it is demoted") : SLICE("it is no longer demoted"),
-        .reason = demoted ? arena_copy(d->arena, is->cause) : SLICE("")};
+        .reason = arena_printf(d->arena, SLICE_FMT, SLICE_ARG(is->cause))};
     vec_push(&d->out->list, row);
 }
 
@@ -83,8 +84,7 @@ static void broker_compare(struct diff *d, int32_t id)
     const struct image_broker *was = image_find_broker(d->before, id);
     const struct image_broker *is = image_find_broker(d->now, id);
     const char *news = broker_news(was, is);
-    if (was != NULL && is != NULL)
-        demotion_compare(d, id, &was->demotion, &is->demotion);
+    demotion_compare(d, id);
     if (news == NULL)
         return;
     struct events_row row = {.kind = SLICE("broker"),
