@@ -141,14 +141,15 @@ int index_rebuild_swap(struct log *log, struct segment *seg, const struct segmen
 }
 
 /* A start trusts the closed segments below the stored recovery point, so this cannot wait for the
- * next flush. Call it before their summaries are replaced: the old ones reveal a torn index. */
+ * next flush. Call it before their summaries are replaced: the old ones reveal a torn index.
+ * Entries that cannot be written now stay in memory, as at a start. */
 static int sync_txn_indexes(struct log *log, size_t first)
 {
     int err = 0;
     for (size_t i = first; err == 0 && i + 1 < log->segments.count; i++) {
         struct txn_index *txns = &log->segments.items[i]->txns;
         err = txn_index_store(txns);
-        if (err == 0)
+        if (err == 0 || fs_error_passes(err))
             err = txn_index_sync(txns);
     }
     return err != 0 ? err : log->fs->sync_dir(log->fs->arg, log->dir);
@@ -169,7 +170,7 @@ enum error_code log_replay_from(struct log *log, const struct segment *seg, int6
         struct segment *later = log->segments.items[i];
         later->snapshot_crc = 0;
         atomic_store(&later->indexed, false);
-        if (later != log_active(log))
+        if (later != log_active(log) && segment_indexes_are_stored(later))
             summary_store(log, later);
     }
     return ERR_NONE;

@@ -40,6 +40,7 @@ int index_rebuild(const struct segment *seg, int64_t size, int32_t interval_byte
 int index_rebuild_swap(struct log *log, struct segment *seg, const struct segment *made) MUST_CHECK;
 
 /* Builds the producer state and the transaction indexes again, from this segment on. It reads all
- * headers from there. The log's lock is held. After an error the log has failed. */
+ * headers from there. The log's lock is held. On a full disk the entries stay in memory. After an
+ * error the log has failed. */
 enum error_code log_replay_from(struct log *log, const struct segment *seg,
                                 int64_t now_ms) MUST_CHECK;

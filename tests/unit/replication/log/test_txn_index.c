@@ -139,6 +139,32 @@ LOG_TEST(an_index_that_is_built_again_below_the_recovery_point_is_synced_at_once
     assert_int_equal(synced_file(path)->size_synced, 2 * 34);
 }
 
+LOG_TEST(a_start_on_a_full_disk_after_a_crash_keeps_the_aborts_in_memory)
+{
+    struct log_config config = log_config_default();
+    log_close(closed_transactions(&config));
+    faults.write_error = -ENOSPC;
+    for (int64_t recovery_point = 19; recovery_point <= 20; recovery_point++) {
+        struct log *log = reopen(&config, false, recovery_point);
+        assert_string_equal(aborted(log, 0, 19), "8@4 9@8 ");
+        log_close(log);
+    }
+}
+
+LOG_TEST(an_index_that_is_built_again_on_a_full_disk_is_served_and_no_start_trusts_its_file)
+{
+    struct log_config config = log_config_default();
+    struct log *log = closed_transactions(&config);
+    faults.write_error = -ENOSPC;
+    enum error_code err = log_replay_from(log, log->segments.items[0], 0);
+    assert_string_equal(aborted(log, 0, 19), "8@4 9@8 ");
+    log_close(log);
+    assert_int_equal(err, ERR_NONE);
+    log = reopen(&config, false, 20); /* the file has one whole entry */
+    assert_string_equal(aborted(log, 0, 19), "8@4 9@8 ");
+    log_close(log);
+}
+
 static int sync_dir_without_descriptors(void *arg, const char *path)
 {
     (void)arg, (void)path;
