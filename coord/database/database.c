@@ -72,7 +72,7 @@ static const char *const statements[DATABASE_STATEMENTS] = {
     [DATABASE_GROUPS_OF_PRODUCER] = "SELECT DISTINCT group_id FROM txn_offsets WHERE producer_id=?",
     [DATABASE_GET_PARTITIONS] =
         "SELECT leader, leader_epoch, partition_epoch, replicas, isr, elr, adding, removing,"
-        " last_known_leader, offline, awaits_leader, unsure, reports, successor"
+        " last_known_leader, offline, awaits_leader, unsure, reports, successor, move_canceled"
         " FROM partitions WHERE topic_id=? ORDER BY partition",
     [DATABASE_GET_CONFIGS] = "SELECT name, value FROM configs WHERE topic_id=? ORDER BY name",
     [DATABASE_GET_MIRRORED] = "SELECT mirror, source_id, state, reason, changed_ms, attempt,"

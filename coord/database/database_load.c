@@ -142,6 +142,7 @@ static void load_partitions(struct database *s, struct image_topic *t, struct ar
         p->unsure = column_brokers(st, 11, arena, &p->unsure_count);
         column_reports(st, 12, arena, p);
         p->successor = p->leader >= 0 ? sqlite3_column_int(st, 13) : -1; /* after a restore */
+        p->move_canceled = sqlite3_column_int(st, 14) != 0;
     }
     t->partitions = DATABASE_KEEP(list, arena, &t->partitions_count);
 }

@@ -82,6 +82,7 @@ static void put_partition(struct database *s, const struct image_topic *t, int32
     bind_brokers(st, 14, p->unsure, p->unsure_count);
     bind_reports(st, 15, p);
     sqlite3_bind_int(st, 16, p->successor);
+    sqlite3_bind_int(st, 17, p->move_canceled);
     CHECK(!database_step(s->db, st));
     database_put_mirrored_partition(s, t, index);
 }

@@ -264,6 +264,7 @@ static void partition_copy(struct image_partition *to, const struct image_partit
     state_copy(to, from);
     members_copy(to, to->adding, &to->adding_count, from->adding, from->adding_count);
     members_copy(to, to->removing, &to->removing_count, from->removing, from->removing_count);
+    to->move_canceled = from->move_canceled;
 }
 
 struct image_topic *image_topic_copy(const struct image_topic *topic)

@@ -86,6 +86,7 @@ struct image_partition {
     int adding_count;
     int32_t *removing;
     int removing_count;
+    bool move_canceled;      /* the move only goes back to the old replicas */
     struct image_tier *tier; /* image_tier.h; NULL: it never had records in the store */
 };
 

@@ -182,6 +182,9 @@
 /* A replica that a move is adding stays so, or goes, if the move is asked for again or changed. */
 #define LEVEL_REPEATED_MOVES 6
 
+/* A cancel does not cancel the move back that an earlier cancel has begun. */
+#define LEVEL_REPEATED_CANCELS 6
+
 /* A move that replaces each replica that it removes need not wait for those that it keeps. */
 #define LEVEL_REPLACING_MOVES 6
 

@@ -93,6 +93,8 @@ static void digest_topic(struct wire_writer *w, const struct image_topic *topic)
         digest_tier(w, p->tier);
         digest_ids(w, p->adding, p->adding_count);
         digest_ids(w, p->removing, p->removing_count);
+        if (p->move_canceled) /* the digest of a lower level stays as it was */
+            wire_put_bool(w, true);
     }
     digest_configs(w, topic->configs, topic->configs_count);
     topic_mirror_digest(topic, w);

@@ -276,13 +276,18 @@ static void cancel(struct apply *a, struct uuid topic_id, int32_t index)
 {
     const struct image_topic *topic = image_find_topic_by_id(a->m->img, topic_id);
     const struct image_partition *p = &topic->partitions[index];
+    if (p->move_canceled) /* otherwise the new replicas would stay beside the old ones */
+        return;
     struct ids old = ids_without(p->replicas, p->replicas_count, p->adding, p->adding_count);
     struct alter_reassignment back = {
         .partition = index, .replicas = old.items, .replicas_count = old.count};
-    if (moves_back(a->m->img, topic, index))
-        begin(a, topic_id, &back);
-    else
+    if (!moves_back(a->m->img, topic, index)) {
         replicas_set(a, topic_id, index, &old, 0);
+        return;
+    }
+    begin(a, topic_id, &back);
+    image_edit_topic(apply_image(a), topic_id)->partitions[index].move_canceled =
+        level_of(a->m->img) >= LEVEL_REPEATED_CANCELS;
 }
 
 enum error_code apply_alter_reassignment(struct apply *a, const struct alter_reassignment *c)

@@ -108,6 +108,7 @@ TEST(takes_over_a_snapshot_of_another_version)
                                   "ALTER TABLE partitions DROP COLUMN last_known_leader;"
                                   "ALTER TABLE partitions DROP COLUMN offline;"
                                   "ALTER TABLE partitions DROP COLUMN awaits_leader;"
+                                  "ALTER TABLE partitions DROP COLUMN move_canceled;"
                                   "ALTER TABLE topics ADD COLUMN colour TEXT DEFAULT 'red';"
                                   "CREATE TABLE of_next_year(x);",
                                   NULL, NULL, NULL),

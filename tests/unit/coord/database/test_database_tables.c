@@ -93,7 +93,7 @@ TEST_WITH(rows_and_digest_keep_their_form, set_up, tear_down)
 {
     struct node *n = *state;
     struct buffer all = content(n, "true");
-    assert_int_equal(hash_bytes(buffer_slice(&all)), 0x38445884u);
+    assert_int_equal(hash_bytes(buffer_slice(&all)), 0x4a4f45cau);
     assert_int_equal(metadata_digest(n->k.m), 0xe7111258005223efu);
     buffer_deinit(&all);
 }
@@ -151,4 +151,21 @@ TEST_WITH(topics_that_are_deleted_together_read_the_offsets_once, set_up, tear_d
     assert_int_equal(sqlite3_stmt_status(st, SQLITE_STMTSTATUS_RUN, 0), 1);
     buffer_deinit(&first);
     buffer_deinit(&second);
+}
+
+TEST_WITH(a_move_back_is_loaded_again_as_one, set_up, tear_down)
+{
+    struct node *n = *state;
+    for (int32_t id = 2; id <= 3; id++) {
+        assert_int_equal(stored(n, kit_register(&n->k, id, 1, -1, NULL)), ERR_NONE);
+        assert_int_equal(stored(n, KIT_UNFENCE(&n->k, id)), ERR_NONE);
+    }
+    assert_int_equal(stored(n, kit_topic_on(&n->k, "t", "1", IDS(1), 1)), ERR_NONE);
+    OK(alter_reassignment, SLICE("t"), 0, (int32_t[]){2, 3}, 2, true);
+    assert_int_equal(stored(n, kit_isr(&n->k, "t", IDS(1, 2), 2)), ERR_NONE);
+    assert_int_equal(stored(n, KIT_FENCE(&n->k, 1)), ERR_NONE);
+    assert_int_equal(stored(n, KIT_UNFENCE(&n->k, 1)), ERR_NONE);
+    assert_int_equal(stored(n, kit_isr(&n->k, "t", IDS(1, 2), 2)), ERR_NONE);
+    OK(alter_reassignment, SLICE("t"), 0, NULL, -1, true);
+    assert_true(kit_partition(&n->k, "t", 0)->move_canceled);
 }
