@@ -109,7 +109,7 @@ void laggards_excuse_new_moves(struct laggards *l, const struct image *img)
     size_t kept = 0;
     FOR_EACH (stuck, l->stuck.items, l->stuck.count) {
         const struct image_topic *topic = image_find_topic_by_id(img, stuck->topic);
-        const struct image_partition *p = topic ? image_find_partition(topic, stuck->index) : NULL;
+        const struct image_partition *p = image_find_partition(topic, stuck->index);
         struct laggard key = {.topic_id = stuck->topic, .partition = stuck->index};
         const struct laggard *seen =
             bsearch(&key, l->list.items, l->list.count, sizeof(key), by_partition);

@@ -506,13 +506,14 @@ const struct image_topic *image_find_topic_by_id(const struct image *img, struct
 
 const struct image_partition *image_find_partition(const struct image_topic *topic, int32_t index)
 {
-    return index >= 0 && index < topic->partitions_count ? &topic->partitions[index] : NULL;
+    bool exists = topic != NULL && index >= 0 && index < topic->partitions_count;
+    return exists ? &topic->partitions[index] : NULL;
 }
 
 int32_t image_leader_of(const struct image *img, struct uuid topic_id, int32_t index)
 {
     const struct image_topic *topic = image_find_topic_by_id(img, topic_id);
-    const struct image_partition *p = topic != NULL ? image_find_partition(topic, index) : NULL;
+    const struct image_partition *p = image_find_partition(topic, index);
     return p != NULL ? p->leader : -1;
 }
 

@@ -138,7 +138,7 @@ void image_unref(struct image *img); /* NULL is fine */
 
 const struct image_topic *image_find_topic(const struct image *img, struct slice name);
 const struct image_topic *image_find_topic_by_id(const struct image *img, struct uuid id);
-/* NULL when out of range. */
+/* NULL when out of range, or if the topic is NULL. */
 const struct image_partition *image_find_partition(const struct image_topic *topic, int32_t index);
 /* -1 also if there is no such partition. */
 int32_t image_leader_of(const struct image *img, struct uuid topic_id, int32_t index);

@@ -424,8 +424,7 @@ int64_t metadata_offsets_epochs(const struct image *img, const struct commit_off
     int64_t sum = 0;
     FOR_EACH (row, c->offsets, c->offsets_count) {
         const struct image_topic *topic = image_find_topic(img, row->topic);
-        const struct image_partition *p =
-            topic ? image_find_partition(topic, row->partition) : NULL;
+        const struct image_partition *p = image_find_partition(topic, row->partition);
         sum += p != NULL ? p->leader_epoch : 0;
     }
     return sum;
@@ -458,7 +457,7 @@ static bool loses_more(const struct image *img, const struct mirror_partition *m
 static enum error_code check_note(const struct image *img, const struct mirror_note *n)
 {
     const struct image_topic *topic = image_find_topic_by_id(img, n->topic_id);
-    const struct image_partition *p = topic ? image_find_partition(topic, n->partition) : NULL;
+    const struct image_partition *p = image_find_partition(topic, n->partition);
     if (p == NULL || topic->mirror == NULL)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (n->leader_epoch != -1 && n->leader_epoch != p->leader_epoch)

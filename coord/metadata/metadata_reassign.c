@@ -138,7 +138,7 @@ enum error_code metadata_check_alter_reassignment(const struct image *img,
                                                   char reason[200])
 {
     const struct image_topic *topic = image_find_topic(img, c->topic);
-    const struct image_partition *p = topic ? image_find_partition(topic, c->partition) : NULL;
+    const struct image_partition *p = image_find_partition(topic, c->partition);
     if (p == NULL)
         return apply_refuse(reason, ERR_UNKNOWN_TOPIC_OR_PARTITION,
                             "The partition %d of the topic does not exist.", c->partition);

@@ -118,7 +118,7 @@ enum error_code apply_note_share_starts(struct apply *a, const struct note_share
         const struct image_share *row =
             image_find_share(a->m->img, s->group, s->topic_id, s->partition);
         const struct image_topic *topic = image_find_topic_by_id(a->m->img, s->topic_id);
-        const struct image_partition *p = topic ? image_find_partition(topic, s->partition) : NULL;
+        const struct image_partition *p = image_find_partition(topic, s->partition);
         if (row == NULL || row->epoch != s->state_epoch || p == NULL ||
             p->leader_epoch != s->leader_epoch || s->start_offset < 0)
             continue;

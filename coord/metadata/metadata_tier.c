@@ -54,7 +54,7 @@ static void epoch_pass(struct apply *a, struct uuid topic_id, int32_t index, int
 enum error_code apply_tier_commit(struct apply *a, const struct tier_commit *c)
 {
     const struct image_topic *topic = image_find_topic_by_id(a->m->img, c->topic_id);
-    const struct image_partition *p = topic ? image_find_partition(topic, c->partition) : NULL;
+    const struct image_partition *p = image_find_partition(topic, c->partition);
     if (p == NULL)
         return ERR_UNKNOWN_TOPIC_ID;
     if (c->leader_epoch != p->leader_epoch && !MUTANT(MUTANT_TIER_COMMIT_OF_ANY_EPOCH))

@@ -167,7 +167,7 @@ static bool among(int n, const int32_t *ids, int count)
 static const struct image_partition *partition_in(const struct image *img, int index)
 {
     const struct image_topic *t = image_find_topic(img, SLICE(TOPIC));
-    return t != NULL ? image_find_partition(t, index) : NULL;
+    return image_find_partition(t, index);
 }
 
 /* A replica is given up only when all that remain are in sync, or when a new one that is in sync

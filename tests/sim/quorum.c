@@ -28,7 +28,7 @@ const struct image_topic *committed_topic(const struct sim *s)
 const struct image_partition *committed_partition(const struct sim *s, int index)
 {
     const struct image_topic *t = committed_topic(s);
-    return t != NULL ? image_find_partition(t, index) : NULL;
+    return image_find_partition(t, index);
 }
 
 /* --- The log --- */

@@ -275,7 +275,7 @@ void replica_apply(struct sim *s, struct replica *r, const struct image *img)
 {
     int n = r->node;
     const struct image_topic *topic = image_find_topic(img, SLICE(TOPIC));
-    const struct image_partition *p = topic ? image_find_partition(topic, r->index) : NULL;
+    const struct image_partition *p = image_find_partition(topic, r->index);
     struct partition_config config = config_of(s, img);
     struct partition_effects fx = {0};
     struct partition_state state;

@@ -10,7 +10,7 @@ static const struct image_partition *wired_partition(const struct node *node, in
 {
     const struct image_topic *topic =
         node->wired ? image_find_topic(node->wired, SLICE(TOPIC)) : NULL;
-    return topic ? image_find_partition(topic, index) : NULL;
+    return image_find_partition(topic, index);
 }
 
 static bool is_readable(const struct sim *s, const struct replica *r)

@@ -154,7 +154,7 @@ void failures_turn(struct failures *f, const struct image *img)
         struct key key;
         memcpy(&key, entry->key.data, sizeof(key));
         const struct image_topic *topic = image_find_topic_by_id(img, key.topic_id);
-        const struct image_partition *p = topic ? image_find_partition(topic, key.index) : NULL;
+        const struct image_partition *p = image_find_partition(topic, key.index);
         bool ours = p != NULL && ids_contain(p->replicas, p->replicas_count, f->parts.node_id);
         if (!reports->under_way &&
             (!ours || (!reports->again && now_ms - reports->next_ms > 2 * PAUSE_MAX_MS))) {

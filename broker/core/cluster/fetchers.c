@@ -446,7 +446,7 @@ static struct lane *lane_get(struct fetchers *fs, int32_t leader, const struct f
 /* Returns the broker that this node follows for the partition, or -1. */
 static int32_t followed_of(const struct image_topic *topic, int32_t index, int32_t self)
 {
-    const struct image_partition *p = topic ? image_find_partition(topic, index) : NULL;
+    const struct image_partition *p = image_find_partition(topic, index);
     bool follows =
         p != NULL && p->leader != self && ids_contain(p->replicas, p->replicas_count, self);
     return follows ? p->leader : -1;

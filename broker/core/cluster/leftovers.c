@@ -44,7 +44,7 @@ static enum folder_fate fate_of(void *arg, struct uuid topic_id, int32_t index)
 {
     const struct known *k = arg;
     const struct image_topic *t = image_find_topic_by_id(k->img, topic_id);
-    const struct image_partition *p = t ? image_find_partition(t, index) : NULL;
+    const struct image_partition *p = image_find_partition(t, index);
     if (p != NULL && ids_contain(p->replicas, p->replicas_count, k->node_id))
         return FOLDER_SERVED;
     if (image_find_deleted(k->img, topic_id) != NULL)

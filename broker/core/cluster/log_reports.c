@@ -99,7 +99,7 @@ static bool describe(const struct log_reports *r, const struct image *img, struc
                      struct command_log *out)
 {
     const struct image_topic *topic = image_find_topic_by_id(img, key.topic_id);
-    const struct image_partition *p = topic ? image_find_partition(topic, key.index) : NULL;
+    const struct image_partition *p = image_find_partition(topic, key.index);
     bool works = replicas_works(r->parts.replicas, key.topic_id, key.index);
     if (p == NULL || !offline_wants_report(img, p, r->parts.node_id, works))
         return false;

@@ -156,7 +156,7 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const struct image_partition *p = &topic->partitions[i];
         if (!ids_contain(p->replicas, p->replicas_count, self)) {
-            const struct image_partition *old = before ? image_find_partition(before, i) : NULL;
+            const struct image_partition *old = image_find_partition(before, i);
             if (old != NULL && ids_contain(old->replicas, old->replicas_count, self))
                 replicas_remove(replicas, topic->id, i);
             continue;
@@ -179,7 +179,7 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
         config.queue_holds = queue != NULL;
         config.queue_offset = queue != NULL ? queue->start_offset : 0;
         enum error_code err = replicas_apply(replicas, topic->name, topic->id, i, &state, &config);
-        const struct image_partition *old = before ? image_find_partition(before, i) : NULL;
+        const struct image_partition *old = image_find_partition(before, i);
         if (err != ERR_NONE && (old == NULL || old->leader_epoch != p->leader_epoch))
             LOG_ERROR("could not take over a partition's role",
                       "topic=" SLICE_FMT " partition=%d error=%s", SLICE_ARG(topic->name), i,

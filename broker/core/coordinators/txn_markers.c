@@ -425,7 +425,7 @@ static void marker_pump(struct txn_markers *ms, struct ending *e, size_t i, cons
 {
     struct marker *m = &e->markers.items[i];
     const struct image_topic *topic = image_find_topic_by_id(img, m->at.topic_id);
-    const struct image_partition *p = topic ? image_find_partition(topic, m->at.partition) : NULL;
+    const struct image_partition *p = image_find_partition(topic, m->at.partition);
     if (p == NULL || topic_allows(topic_kind_of(topic), TOPIC_WRITE_MARKER, NULL) != ERR_NONE) {
         m->state = MARKER_WRITTEN;
         e->open--;

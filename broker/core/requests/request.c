@@ -653,7 +653,7 @@ enum error_code request_partition_to_read(struct request *req, const struct imag
                                           struct replica **r)
 {
     *r = NULL;
-    const struct image_partition *p = topic ? image_find_partition(topic, index) : NULL;
+    const struct image_partition *p = image_find_partition(topic, index);
     if (p == NULL)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (reading == READING_NOTHING)
@@ -672,7 +672,7 @@ bool request_role_is_coming(const struct request *req, const struct image_topic 
      * later batch would come first, and its sequence would be out of order. */
     if (req->conn->roles_awaited > 0)
         return true;
-    const struct image_partition *p = topic ? image_find_partition(topic, index) : NULL;
+    const struct image_partition *p = image_find_partition(topic, index);
     if (p == NULL || p->leader != req->parts->self->id ||
         wiring_index(req->parts->wiring) >= req->image->index)
         return false;

@@ -39,7 +39,7 @@ struct submissions *submissions_new(struct request *req, int64_t timeout_ms,
 static bool is_handed_over(const struct image *img, const struct awaited *a)
 {
     const struct image_topic *t = image_find_topic(img, a->topic);
-    const struct image_partition *p = t != NULL ? image_find_partition(t, a->partition) : NULL;
+    const struct image_partition *p = image_find_partition(t, a->partition);
     return p != NULL && p->successor >= 0;
 }
 

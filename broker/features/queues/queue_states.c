@@ -304,7 +304,7 @@ static bool claim_is_outdated(const struct claim *c)
     const struct state_key *k = &c->named;
     const struct image_share *row = image_find_share(img, k->group, k->topic_id, k->partition);
     const struct image_topic *t = image_find_topic_by_id(img, k->topic_id);
-    const struct image_partition *p = t != NULL ? image_find_partition(t, k->partition) : NULL;
+    const struct image_partition *p = image_find_partition(t, k->partition);
     bool outdated = row == NULL || row->epoch != c->state.state_epoch || p == NULL ||
                     (c->state.ticket < 0 && p->leader != c->states->parts.self->id);
     image_unref(img);
@@ -419,8 +419,7 @@ static void sender_send(struct sender *l, struct uuid topic_id, const struct ima
 static bool sender_run(struct sender *l, const struct image *img, int64_t now_ms) ON(NET)
 {
     const struct image_topic *t = state_topic_find(img);
-    const struct image_partition *p =
-        t != NULL ? image_find_partition(t, l->state_partition) : NULL;
+    const struct image_partition *p = image_find_partition(t, l->state_partition);
     const struct image_broker *leader = p != NULL ? image_find_broker(img, p->leader) : NULL;
     if (now_ms < l->retry_ms)
         return p != NULL;

@@ -87,7 +87,7 @@ static const struct image_partition *partition_of(const struct image *img,
                                                   const struct image_share *row)
 {
     const struct image_topic *topic = img ? image_find_topic_by_id(img, row->topic_id) : NULL;
-    return topic != NULL ? image_find_partition(topic, row->partition) : NULL;
+    return image_find_partition(topic, row->partition);
 }
 
 static bool has_row(const struct image *img, const struct image_share *row)

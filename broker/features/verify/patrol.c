@@ -70,7 +70,7 @@ static void wake_in(struct patrol *p, int64_t ms)
 static const struct image_partition *partition_at(const struct image *img, struct place place)
 {
     const struct image_topic *topic = image_find_topic_by_id(img, place.topic_id);
-    return topic != NULL ? image_find_partition(topic, place.index) : NULL;
+    return image_find_partition(topic, place.index);
 }
 
 /* --- Results --- */

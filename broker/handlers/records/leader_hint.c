@@ -31,7 +31,7 @@ void leader_hints_find(struct leader_hints *hints, struct request *req, struct s
     const struct image_topic *now = uuid_is_zero(topic_id)
                                         ? image_find_topic(req->image, topic)
                                         : image_find_topic_by_id(req->image, topic_id);
-    const struct image_partition *p = now ? image_find_partition(now, index) : NULL;
+    const struct image_partition *p = image_find_partition(now, index);
     if (p == NULL || p->leader < 0)
         return;
     *out = (struct current_leader){.leader_id = p->leader, .leader_epoch = p->leader_epoch};

@@ -415,7 +415,7 @@ static bool any_partition(const struct request *req, const struct produce_reques
 /* Returns true if this node leads the partition in the request's image. */
 static bool is_ours(const struct request *req, const struct image_topic *topic, int32_t index)
 {
-    const struct image_partition *p = topic ? image_find_partition(topic, index) : NULL;
+    const struct image_partition *p = image_find_partition(topic, index);
     return p != NULL && p->leader == req->node->self.id;
 }
 

@@ -21,7 +21,7 @@ struct electing {
 static struct slice demotion_text(struct request *req, const struct command_partition *named)
 {
     const struct image_topic *t = image_find_topic(req->image, named->topic);
-    const struct image_partition *p = t != NULL ? image_find_partition(t, named->partition) : NULL;
+    const struct image_partition *p = image_find_partition(t, named->partition);
     if (p == NULL ||
         demotion_of(req->image, t->id, named->partition, p->replicas[0]) == DEMOTION_NONE)
         return SLICE("");
@@ -32,18 +32,24 @@ static struct slice message_of(struct request *req, enum error_code err,
                                const struct command_partition *p)
 {
     const char *words = NULL;
-    if (err == ERR_UNKNOWN_TOPIC_OR_PARTITION)
+    struct slice cause = SLICE("");
+    switch (err) {
+    case ERR_UNKNOWN_TOPIC_OR_PARTITION:
         words = "No such partition as";
-    else if (err == ERR_ELECTION_NOT_NEEDED)
+        break;
+    case ERR_ELECTION_NOT_NEEDED:
         words = "Leader election not needed for topic partition:";
-    else if (err == ERR_PREFERRED_LEADER_NOT_AVAILABLE)
+        break;
+    case ERR_PREFERRED_LEADER_NOT_AVAILABLE:
         words = "The preferred leader was not available for";
-    else if (err == ERR_ELIGIBLE_LEADERS_NOT_AVAILABLE)
+        cause = demotion_text(req, p);
+        break;
+    case ERR_ELIGIBLE_LEADERS_NOT_AVAILABLE:
         words = "No replica of it is alive:";
-    if (words == NULL)
+        break;
+    default:
         return SLICE_NULL;
-    struct slice cause =
-        err == ERR_PREFERRED_LEADER_NOT_AVAILABLE ? demotion_text(req, p) : SLICE("");
+    }
     return arena_printf(&req->arena, "%s " SLICE_FMT "-%d" SLICE_FMT, words, SLICE_ARG(p->topic),
                         p->partition, SLICE_ARG(cause));
 }
@@ -62,7 +68,7 @@ static void elected(struct request *req, void *arg, enum error_code err, struct 
 static enum error_code outcome_of(const struct image *img, const struct command_partition *named)
 {
     const struct image_topic *t = image_find_topic(img, named->topic);
-    const struct image_partition *p = t != NULL ? image_find_partition(t, named->partition) : NULL;
+    const struct image_partition *p = image_find_partition(t, named->partition);
     if (p == NULL)
         return ERR_UNKNOWN_TOPIC_OR_PARTITION;
     if (p->leader == p->replicas[0])

@@ -85,7 +85,7 @@ static void group_read(struct survey *s, struct slice group)
         qsort(list, (size_t)count, sizeof(*list), by_topic);
     FOR_EACH (c, list, count) {
         const struct image_topic *topic = image_find_topic(s->img, c->topic);
-        const struct image_partition *p = topic ? image_find_partition(topic, c->partition) : NULL;
+        const struct image_partition *p = image_find_partition(topic, c->partition);
         /* Below 0, the offset names no record: for kafkajs, -2 means "from the beginning". */
         if (p == NULL || c->offset < 0 || (s->options.led && p->leader != s->from.self->id))
             continue;

@@ -65,7 +65,7 @@ static bool is_settled(const struct why *w, const struct committed_offset *o)
 static void partition_add(struct why *w, const struct committed_offset *o, struct lag *lag)
 {
     const struct image_topic *topic = image_find_topic(w->img, o->topic);
-    const struct image_partition *p = topic ? image_find_partition(topic, o->partition) : NULL;
+    const struct image_partition *p = image_find_partition(topic, o->partition);
     if (p == NULL || o->offset < 0)
         return;
     const struct node_facts_replica *r = why_replica(w, topic, o->partition, p->leader);

@@ -17,8 +17,7 @@ static void answer_take(struct progress *p, const struct image *img, const struc
         return;
     FOR_EACH (it, out->partitions, out->partitions_count) {
         const struct image_topic *topic = image_find_topic_by_id(img, it->topic_id);
-        const struct image_partition *part =
-            topic != NULL ? image_find_partition(topic, it->index) : NULL;
+        const struct image_partition *part = image_find_partition(topic, it->index);
         struct place place = {it->topic_id, it->index};
         if (part != NULL && part->leader == q->broker)
             map_put(&p->partitions, MAP_KEY(place), it);

@@ -251,7 +251,7 @@ static enum error_code change_check(const struct image *img, const struct store_
         return ERR_NONE;
     const struct image_share *row = image_find_share(img, key.group, key.topic_id, key.partition);
     const struct image_topic *t = image_find_topic_by_id(img, key.topic_id);
-    const struct image_partition *p = t != NULL ? image_find_partition(t, key.partition) : NULL;
+    const struct image_partition *p = image_find_partition(t, key.partition);
     return row != NULL && row->epoch == value->state_epoch &&
                    row->state_partition == in->partition && p != NULL && p->leader == in->node_id
                ? ERR_NONE
