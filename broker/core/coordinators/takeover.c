@@ -11,11 +11,12 @@
 
 #define ANSWER_MS 2000
 #define RETRY_MS  20
+#define NEVER     INT64_MAX
 
 struct peer {
     int32_t node_id;
-    int64_t heard;       /* index of the newest image that it has confirmed, -1: none */
-    int64_t relieved_ms; /* since when it is awaited although it is relieved; 0: it is not */
+    int64_t heard;        /* index of the newest image that it has confirmed, -1: none */
+    int64_t lease_end_ms; /* NEVER unless it is awaited although it is relieved */
     bool asking;
     bool failed; /* the failure is logged once, until the broker answers */
 };
@@ -49,7 +50,7 @@ static struct peer *peer_get(struct takeover *t, int32_t node_id)
     struct peer *p = peer_find(t, node_id);
     if (p != NULL)
         return p;
-    vec_push(&t->peers, ((struct peer){.node_id = node_id, .heard = -1}));
+    vec_push(&t->peers, ((struct peer){.node_id = node_id, .heard = -1, .lease_end_ms = NEVER}));
     return &t->peers.items[t->peers.count - 1];
 }
 
@@ -110,23 +111,21 @@ static bool may_speak(const struct takeover *t, const struct image_broker *b)
     return b->node_id != t->parts.self->id && !b->fenced && !b->shutting_down;
 }
 
-/* Returns true if the wait for a relieved broker ends now. */
-static bool lease_outlast(struct takeover *t, struct peer *p, const struct image *img)
+/* A relieved broker is awaited only for the time of a lease. */
+static void lease_outlast(struct takeover *t, struct peer *p, const struct image *img)
 {
     const struct config *c = t->parts.config;
     if (p->heard >= t->wanted || !broker_is_relieved(img, p->node_id)) {
-        p->relieved_ms = 0;
-        return false;
+        p->lease_end_ms = NEVER;
+        return;
     }
     int64_t now_ms = clock_monotonic_ms();
-    if (p->relieved_ms == 0)
-        p->relieved_ms = now_ms;
+    int64_t lease_ms = controller_lease_ms(config_number(c, CONFIG_SESSION_TIMEOUT_MS),
+                                           config_number(c, CONFIG_QUORUM_ELECTION_MS));
+    p->lease_end_ms = MIN(p->lease_end_ms, now_ms + lease_ms);
     again_after(t, RETRY_MS);
-    if (now_ms - p->relieved_ms <= controller_lease_ms(config_number(c, CONFIG_SESSION_TIMEOUT_MS),
-                                                       config_number(c, CONFIG_QUORUM_ELECTION_MS)))
-        return false;
-    p->heard = t->wanted;
-    return true;
+    if (now_ms > p->lease_end_ms)
+        p->heard = t->wanted;
 }
 
 static void ask_all(struct takeover *t)
@@ -147,13 +146,11 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     thread_assert(&NET);
     struct takeover *t = arg;
     struct image *img = quorum_image(t->parts.quorum);
-    bool grown = false;
     FOR_EACH (p, t->peers.items, t->peers.count)
-        grown |= lease_outlast(t, p, img);
+        lease_outlast(t, p, img);
     image_unref(img);
     ask_all(t);
-    if (grown)
-        t->heard(t->arg);
+    t->heard(t->arg);
 }
 
 void takeover_ask(struct takeover *t, int64_t index)
