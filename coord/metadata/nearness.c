@@ -22,7 +22,7 @@ int32_t nearness_majority_us(const int32_t *trips_us, int count)
 /* A voter that would have to hand over again is not fit. */
 static bool is_fit(const struct voters_member *m)
 {
-    return m->voter && !m->leaving && !m->sick && !m->stuck && !m->inactive && voters_is_alive(m);
+    return voters_may_lead(m, false) && !m->inactive;
 }
 
 static bool is_much_sooner(const struct voters_member *m, int32_t leader_us)

@@ -14,6 +14,11 @@ bool voters_is_alive(const struct voters_member *m)
     return m->leader || m->silent_ms < ALIVE_MS;
 }
 
+bool voters_may_lead(const struct voters_member *m, bool even_sick)
+{
+    return m->voter && !m->leaving && !m->stuck && voters_is_alive(m) && (even_sick || !m->sick);
+}
+
 const char *voters_doubt(const struct image *img, const struct trouble_list *troubles,
                          int32_t node_id)
 {
@@ -91,12 +96,10 @@ static struct voters_change demote(const struct voters_member *members, int coun
         return (struct voters_change){VOTERS_DEMOTE, m, reason};
     /* The successor needs the whole log, and no entry is accepted until it has that. */
     const struct voters_member *best = NULL;
-    FOR_EACH (other, members, count) {
-        bool fit = !other->stuck && (m->leaving || !other->sick);
-        if (other->voter && !other->leader && !other->leaving && fit && voters_is_alive(other) &&
+    FOR_EACH (other, members, count)
+        if (other != m && voters_may_lead(other, m->leaving) &&
             (best == NULL || other->stored_index > best->stored_index))
             best = other;
-    }
     return best != NULL ? (struct voters_change){VOTERS_HAND_OVER, best, reason}
                         : (struct voters_change){0};
 }

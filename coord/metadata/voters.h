@@ -67,6 +67,9 @@ int voters_grown(const struct voters_member *members, int count, int wanted);
 /* Whether the leader has heard the member lately. Only such a member gets a vote or the lead. */
 bool voters_is_alive(const struct voters_member *m);
 
+/* Whether the lead may be handed over to it. */
+bool voters_may_lead(const struct voters_member *m, bool even_sick);
+
 /* Why the vote of a node that runs cannot be relied on, or NULL. */
 const char *voters_doubt(const struct image *img, const struct trouble_list *troubles,
                          int32_t node_id);
