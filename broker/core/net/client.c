@@ -377,10 +377,11 @@ int64_t client_moved_ms(const struct client *c)
 
 uint32_t client_retransmissions(const struct client *c)
 {
-    struct tcp_info info;
+    struct tcp_info info = {0};
     socklen_t size = sizeof(info);
-    bool known = c->fd >= 0 && getsockopt(c->fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0;
-    return known ? info.tcpi_total_retrans : 0;
+    if (c->fd >= 0)
+        (void)getsockopt(c->fd, IPPROTO_TCP, TCP_INFO, &info, &size);
+    return info.tcpi_total_retrans;
 }
 
 /* Limits the time for this address. The addresses share the time of the first request. */
