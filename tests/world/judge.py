@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 from clients import Write
 from clients.findings import Finding
-from plan import DISKS, DOWN, MILD, Plan
+from plan import DAMAGE, DISKS, DOWN, LINKS, MILD, Plan
 from story import Harm, Partition, Story
 
 ONE_HARM_S = 5.0  # what one harm may cost a cluster that has recovered from all others
@@ -16,6 +16,9 @@ CRASHES = ("kill", "power", "eio")
 NOTICED_S = 2.0  # a record reaches the followers within this time
 LEASE_S, KAFKAS_LEASE_S = 0.75, 6.0
 STILL_HEARD = (*DISKS, "slow", "closed", "unreached", "mute", "cut", "oneway", "lossy")
+SILENT = (*DOWN, *DAMAGE, "pause", "isolate", "deaf")  # the cluster counts such a node as down
+LINGERING = (*LINKS, "pause", "hang", "freeze")  # the cluster may react when these have ended
+STOP_WAITS_S = 10.0  # for a follower that makes no progress
 
 
 def _replica_sets(story: Story, partition: Partition, start: float, end: float) -> list[set[int]]:
@@ -61,9 +64,13 @@ def _is_owed(plan: Plan, story: Story, partition: Partition, last_write: float,
                for unwell in itertools.product(*(harm.nodes() for harm in harms)))
 
 
+def _look_back(story: Story, at: float, seconds: float) -> float:
+    """Returns the time so much earlier, but none before the cluster was last seen whole."""
+    return max([at - seconds, *(moment for moment in story.whole_at if moment <= at)])
+
+
 def _limit_s(story: Story, start: float, end: float) -> float:
-    whole_at = max((moment for moment in story.whole_at if moment <= start), default=0)
-    since = max(whole_at, start - CAUGHT_UP_S)
+    since = _look_back(story, start, CAUGHT_UP_S)
     harms = [harm for harm in story.harms if harm.overlaps(since, end)]
     return ONE_HARM_S if len(harms) <= 1 and all(h.ended_at >= end for h in harms) else RECOVERY_S
 
@@ -88,39 +95,60 @@ def stalls(plan: Plan, story: Story, writes: list[Write], until: float) -> Itera
                                   f"enough replicas were well; the limit is {limit_s:.0f} s")
 
 
-def _has_failed(harm: Harm, write: Write) -> bool:
+def _harms_of(story: Story, nodes: set[int], start: float, end: float) -> list[Harm]:
+    return [harm for harm in story.harms if harm.kind not in MILD
+            and nodes.intersection(harm.nodes()) and harm.overlaps(start, end)]
+
+
+def _stop_may_lose(plan: Plan, story: Story, stop: Harm, followers: set[int]) -> bool:
+    """A stop does not wait for followers that are down, which matters only if too few are left in
+    sync. For any other it waits, until that has made no progress for 10 s."""
+    harms = _harms_of(story, followers, _look_back(story, stop.began_at, NOTICED_S),
+                      stop.began_at + NOTICED_S)
+    down = {harm.node for harm in harms if harm.kind in SILENT}
+    return len(down) > plan.clients.replicas - plan.clients.min_isr or any(
+        harm.kind in STILL_HEARD and harm.ended_at >= stop.began_at + STOP_WAITS_S
+        for harm in harms)
+
+
+def _handover_may_lose(plan: Plan, story: Story, harm: Harm, followers: set[int]) -> bool:
+    """A leader with a full disk is demoted, and its 3 s are enough for followers that are well."""
+    if harm.kind == "stop":
+        return _stop_may_lose(plan, story, harm, followers)
+    return harm.kind == "full" and bool(_harms_of(
+        story, followers, _look_back(story, harm.began_at, NOTICED_S), harm.ended_at))
+
+
+def _is_failure(harm: Harm) -> bool:
     """A thin link is never silent, so it cuts nobody off. Lost packets can."""
-    return harm.kind not in (*MILD, "stop", "full", "thin") and write.broker in harm.nodes()
+    return harm.kind not in ("stop", "full", "thin")
 
 
-def _is_excused(story: Story, write: Write) -> bool:
-    """Its leader must have failed before a follower could take it. If a follower had a harm, the
-    leader may have been alone with the record until the cluster was whole again. Then a stop or a
-    move may also have given up waiting, as guarantees.md says."""
-    whole_at = max((at for at in story.whole_at if at <= write.sent_at), default=0)
+def _is_excused(plan: Plan, story: Story, write: Write) -> bool:
+    """Its leader must have failed before the followers could take it. A handover may lose it only
+    if a harm has also kept a follower behind."""
+    since = _look_back(story, write.sent_at, CAUGHT_UP_S)
     # Slow disks may queue up syncs for as long as they are slow.
     copied_at = NOTICED_S + max([write.acked_at, *(
         harm.ended_at for harm in story.harms
         if harm.kind == "slow" and harm.overlaps(write.sent_at, write.acked_at + NOTICED_S))])
-    harms = [harm for harm in story.harms if harm.kind not in MILD
-             and harm.overlaps(max(whole_at, write.sent_at - CAUGHT_UP_S), copied_at)]
-    if any(_has_failed(harm, write) for harm in harms):
-        return True
     whole_again = min((at for at in story.whole_at if at > write.acked_at + NOTICED_S),
                       default=math.inf)
     replicas = _replica_sets(story, (write.topic, write.partition), write.sent_at, whole_again)
     followers = set().union(*replicas) - {write.broker}
-    # An ISR that needs a follower keeps it, so the cluster can look whole while that is behind.
-    caught_up_at = [max(whole_again, harm.ended_at + NOTICED_S) for harm in harms
-                    if followers.intersection(harm.nodes())]
-    return bool(caught_up_at) and any(
-        write.broker in harm.nodes() and harm.kind not in MILD
-        and harm.overlaps(write.sent_at, max(caught_up_at)) for harm in story.harms)
+    # A harmed follower may lack the record until the cluster is whole again. An ISR that needs a
+    # follower keeps it, so the cluster can look whole while that is behind.
+    caught_up_at = [max(whole_again, harm.ended_at + NOTICED_S)
+                    for harm in _harms_of(story, followers, since, copied_at)]
+    return any(
+        _is_failure(harm) or caught_up_at and _handover_may_lose(plan, story, harm, followers)
+        for harm in _harms_of(story, {write.broker}, since, max([copied_at, *caught_up_at]))
+        if harm.ended_at > write.sent_at or harm.kind in LINGERING)
 
 
-def needless_losses(story: Story, lost: list[Write]) -> Iterator[Finding]:
-    """No record with acks=1 is lost unless its leader died or was cut off."""
-    if needless := [write for write in lost if not _is_excused(story, write)]:
+def needless_losses(plan: Plan, story: Story, lost: list[Write]) -> Iterator[Finding]:
+    """A record with acks=1 is lost only in the ways that guarantees.md names."""
+    if needless := [write for write in lost if not _is_excused(plan, story, write)]:
         first = needless[0]
         yield Finding("needless-loss", f"at {story.clock(first.acked_at)}, node {first.broker} "
                       f"acknowledged offset {first.offset} of {first.topic}-{first.partition}, and "

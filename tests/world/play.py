@@ -70,8 +70,8 @@ class Play:
         findings = list(judge.stalls(self.plan, self.story, self.clients.writes, time.monotonic()))
         findings += self.clients.finish(
             functools.partial(judge.may_be_outdated, self.plan, self.story))
-        self.story.findings += [*findings,
-                                *judge.needless_losses(self.story, self.clients.lost_acks1)]
+        findings += judge.needless_losses(self.plan, self.story, self.clients.lost_acks1)
+        self.story.findings += findings
         if is_whole:
             truth.check_all_well(self.cluster)
 

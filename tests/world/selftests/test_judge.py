@@ -58,6 +58,12 @@ def test_only_replicas_that_cache_wait_for_an_unreached_one(caching, min_isr, is
                             51)) == is_finding
 
 
+def is_needless(story: Story, min_isr: int = 2) -> bool:
+    """Judges the loss of a record that node 1 has acknowledged at 20 s."""
+    plan = replace(draw_usual(1), clients=ClientPlan(3, min_isr, 1))
+    return any(judge.needless_losses(plan, story, [Write("t", 0, 1, 1, 20, 20, 0)]))
+
+
 @pytest.mark.parametrize("harms, is_finding", [
     ([], True),
     ([("slow", 1, 10, 30)], True),
@@ -69,20 +75,58 @@ def test_only_replicas_that_cache_wait_for_an_unreached_one(caching, min_isr, is
     ([("kill", 1, 20.1, 30)], False),
     ([("slow", 2, 10, 24), ("power", 1, 25, 30)], False),
     ([("slow", 2, 10, 22), ("power", 1, 25, 30)], True),
+    ([("kill", 1, 15, 18)], True),  # a later process took the record
+    ([("stop", 2, 10, 30), ("stop", 3, 10, 30), ("stop", 1, 15, 18)], True),
     ([("isolate", 1, 19, 30)], False),
+    ([("isolate", 1, 15, 19)], False),  # TCP is silent for longer
     ([("pause", 2, 10, 40), ("kill", 1, 25, 30)], False),
     ([("pause", 4, 10, 40), ("kill", 1, 25, 30)], True),  # it has no replica
 ])
 def test_a_record_with_acks_1_is_lost_only_with_its_leader(harms, is_finding):
-    lost = [Write("t", 0, 1, 1, 20, 20, 0)]
-    assert any(judge.needless_losses(story_of(harms), lost)) == is_finding
+    assert is_needless(story_of(harms)) == is_finding
 
 
 @pytest.mark.parametrize("killed_at, is_finding", [(30.3, False), (32.1, True)])
 def test_a_follower_that_stayed_in_the_isr_still_has_to_catch_up(killed_at, is_finding):
     story = story_of([("full", 2, 19, 30), ("kill", 1, killed_at, 40)])
     story.whole_at.append(30.2)
-    assert any(judge.needless_losses(story, [Write("t", 0, 1, 1, 20, 20, 0)])) == is_finding
+    assert is_needless(story) == is_finding
+
+
+@pytest.mark.parametrize("harms, min_isr, is_finding", [
+    ([("stop", 2, 10, 25)], 3, True),  # a rolling restart
+    ([("stop", 2, 10, 25), ("thin", 2, 24, 60)], 3, True),
+    ([("stop", 2, 10, 29)], 3, False),  # it is still starting
+    ([("stop", 2, 10, 35)], 3, False),
+    ([("pause", 2, 10, 35)], 3, False),
+    ([("stop", 2, 10, 35)], 2, True),  # enough were in sync
+    ([("stop", 2, 10, 35), ("kill", 3, 15, 35)], 2, False),
+    ([("stop", 2, 10, 35), ("kill", 4, 15, 35)], 2, True),  # it has no replica
+    ([("stop", 2, 10, 25), ("kill", 2, 35, 36)], 3, True),  # the handover was over by then
+    ([("hang", 2, 10, 39)], 3, True),  # the leader has to wait for it
+    ([("hang", 2, 10, 41)], 3, False),  # but only for 10 s
+    ([("thin", 2, 10, 60)], 3, True),  # it makes progress
+])
+def test_a_stop_loses_records_only_beside_a_follower_that_is_down_or_stalls(
+        harms: list[tuple[str, int, float, float]], min_isr: int, is_finding: bool) -> None:
+    assert is_needless(story_of([*harms, ("stop", 1, 30, 50)]), min_isr) == is_finding
+
+
+def test_a_follower_that_was_seen_in_sync_again_is_not_down() -> None:
+    story = story_of([("stop", 2, 10, 29), ("stop", 1, 30, 50)])
+    story.whole_at.append(29.5)
+    assert is_needless(story, min_isr=3)
+
+
+@pytest.mark.parametrize("harms, is_finding", [
+    ([("thin", 2, 10, 40), ("full", 1, 30, 40)], False),  # it gets only 3 s to hand over
+    ([("kill", 2, 10, 25), ("full", 1, 30, 40)], True),
+    ([("full", 1, 19, 30), ("kill", 2, 28, 40)], True),  # it had the record long before
+    ([("kill", 2, 10, 35), ("thin", 1, 30, 40)], True),
+])
+def test_a_demoted_leader_loses_records_only_beside_a_harmed_follower(
+        harms: list[tuple[str, int, float, float]], is_finding: bool) -> None:
+    assert is_needless(story_of(harms)) == is_finding
 
 
 @pytest.mark.parametrize("harm, outdated_for_s, is_finding", [
