@@ -341,6 +341,5 @@ def draw_usual(seed: int) -> Plan:
         released=released,
         clients=ClientPlan(replicas=replicas, min_isr=min_isr, partitions=3, kinds=kinds,
                            topic_settings={"write.caching": "true"} if has_write_caching else {},
-                           has_damage=has_rot,
                            repeats_deletions=not released),  # it cannot be mended
         acts=acts)

@@ -44,7 +44,7 @@ class Shared:
         self.writes: list[Write] = []
         self.findings: list[Finding] = []
         self.counts: Counter[str] = Counter()
-        self.has_damage = False
+        self.damaged: set[int] = set()  # these brokers may have a damaged file
         self.dismissals: Container[int] = ()  # with these errors, the cluster sends a client away
         self.is_ending = False  # the faults are over, so clients finish their work
         self.has_all_jobs = False  # the writers have ended
@@ -126,7 +126,7 @@ class Client:
         self.last_trouble = f"broker {broker} served {p} with damage: {damage}"
         self.count("damaged reads")
         self.shared.doubt.set()
-        if not self.shared.has_damage:
+        if broker not in self.shared.damaged:
             self.report("damaged", self.last_trouble)
 
     def disconnect(self, *brokers: int) -> None:

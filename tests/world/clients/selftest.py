@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 """Each check finds nothing in a good history, and names its rule in one that breaks it."""
 import pathlib
+import random
 import sys
 import unittest
 
 sys.path[0] = str(pathlib.Path(__file__).resolve().parents[1])
 
 from clients import batches, checks  # noqa: E402
+from clients.client import Client, Shared  # noqa: E402
 from clients.history import (NO_OFFSET, Changes, Commit, Delivery, End, Grant,  # noqa: E402
                              Group, Lookup, MetadataView, Partition, Queue, Read, Record,
                              Transaction, Verdict, Write)
@@ -172,6 +174,13 @@ class Batches(unittest.TestCase):
         for place in 8, 11, 70, 1000:
             with self.assertRaises(batches.Damaged):
                 list(batches.read(large[:place] + bytes([large[place] ^ 1]) + large[place + 1:]))
+
+    def test_only_a_damaged_broker_may_serve_damage(self) -> None:
+        shared = Shared(random.Random(1), {})
+        shared.damaged.add(1)
+        for broker, wanted in (1, set()), (2, {"damaged"}):
+            Client(shared, "reader").expect_damage(broker, Partition("t", 0), "a wrong checksum")
+            self.assertEqual(rules(shared.findings), wanted)
 
     def test_aborted_records_are_hidden_until_their_marker(self):
         def batch(offset, key, attributes=batches.TRANSACTIONAL):

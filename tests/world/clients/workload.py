@@ -51,7 +51,6 @@ class ClientPlan:
     partitions: int  # of the topics `idempotent` and `acks1`
     kinds: tuple[str, ...] = KINDS
     topic_settings: dict[str, str] = field(default_factory=dict)
-    has_damage: bool = False  # a file may be damaged, so consumers fetch a damaged batch again
     repeats_deletions: bool = True  # of a topic, while the first may still take effect
 
 
@@ -61,7 +60,6 @@ class Clients:
             raise ValueError(f"there are no clients of the kinds {sorted(unknown)}")
         # Bursts draw from this later, and must not change what the caller draws.
         self._shared, self._plan = Shared(random.Random(rng.getrandbits(64)), brokers), plan
-        self._shared.has_damage = plan.has_damage
         self._settings: dict[str, dict[str, str]] = {}
         self._directory = Directory(self._shared)
         self._writers: list[Client] = []
@@ -80,6 +78,7 @@ class Clients:
             self._add_job_clients()
         self.topics = list(self._shared.topics)
         self.writes = self._shared.writes  # of the topics `idempotent` and `acks1`
+        self.damaged = self._shared.damaged  # the caller adds each broker whose file it damages
         self.lost_acks1: list[Write] = []
 
     def _add_topic(self, name: str, count: int, settings: dict[str, str]) -> list[Partition]:
