@@ -103,8 +103,11 @@ def test_a_follower_that_stayed_in_the_isr_still_has_to_catch_up(killed_at, is_f
     ([("stop", 2, 10, 35), ("kill", 3, 15, 35)], 2, False),
     ([("stop", 2, 10, 35), ("kill", 4, 15, 35)], 2, True),  # it has no replica
     ([("stop", 2, 10, 25), ("kill", 2, 35, 36)], 3, True),  # the handover was over by then
-    ([("hang", 2, 10, 39)], 3, True),  # the leader has to wait for it
-    ([("hang", 2, 10, 41)], 3, False),  # but only for 10 s
+    ([("full", 2, 10, 39)], 3, True),  # the leader has to wait for it
+    ([("full", 2, 10, 41)], 3, False),  # but only for 10 s
+    ([("hang", 2, 10, 35)], 3, False),  # it is fenced
+    ([("hang", 2, 10, 35)], 2, True),
+    ([("pause", 2, 10, 35), ("pause", 3, 10, 35)], 1, False),  # there is no quorum
     ([("thin", 2, 10, 60)], 3, True),  # it makes progress
 ])
 def test_a_stop_loses_records_only_beside_a_follower_that_is_down_or_stalls(
