@@ -15,6 +15,7 @@
  * ISR, or their partition was idle. Even a slow disk or link copies so few at once. */
 #define BEHIND_MS_MAX    5000
 #define LACKED_BYTES_MAX (256 << 10)
+#define NO_RESERVE       INT64_MAX
 
 struct restart {
     const struct image *img;
@@ -26,21 +27,19 @@ struct restart {
     int64_t lacked_bytes; /* by slow replicas that are needed, and do not keep up */
 };
 
-/* Whether a slow replica joins the ISR when the node has left it. Adds what the nearest one lacks.
- * One is enough, because slow replicas are kept out only of an ISR that is large enough. */
-static bool reserve_joins(struct restart *r, const struct image_topic *topic, int32_t index)
+/* What the nearest slow replica lacks to join the ISR when the node has left it, or NO_RESERVE. One
+ * is enough, because slow replicas are kept out only of an ISR that is large enough. */
+static int64_t reserve_lacks(const struct restart *r, const struct image_topic *topic,
+                             int32_t index)
 {
     const struct image_partition *p = &topic->partitions[index];
-    int64_t least = INT64_MAX;
+    int64_t least = NO_RESERVE;
     FOR_EACH (id, p->replicas, p->replicas_count) {
         const struct reach_backlog *b = reach_find_backlog(r->reach, topic->id, index, *id);
         if (b != NULL && replica_is_in_reserve(r->img, topic, index, *id))
             least = MIN(least, b->behind_ms > BEHIND_MS_MAX ? b->bytes : 0);
     }
-    if (least == INT64_MAX)
-        return false;
-    r->lacked_bytes += least;
-    return true;
+    return least;
 }
 
 static void partition_check(struct restart *r, const struct image_topic *topic, int32_t index,
@@ -54,12 +53,16 @@ static void partition_check(struct restart *r, const struct image_topic *topic, 
     FOR_EACH (id, p->isr, p->isr_count)
         others += *id != r->node_id && demotion_of(r->img, topic->id, index, *id) != DEMOTION_STUCK;
     int needed = MIN(min_isr, spare);
-    if (others < needed && !reserve_joins(r, topic, index)) {
+    int64_t lacked = others < needed ? reserve_lacks(r, topic, index) : 0;
+    if (lacked == NO_RESERVE) {
         if (r->in_the_way++ < SHOWN_MAX)
             buffer_printf(
                 r->out, "wait      " SLICE_FMT "-%d: %d other replica%s in sync, %d needed\n",
                 SLICE_ARG(topic->name), index, others, others == 1 ? " is" : "s are", needed);
-    } else if (spare < min_isr && r->pausing++ < SHOWN_MAX) {
+        return;
+    }
+    r->lacked_bytes += lacked;
+    if (spare < min_isr && r->pausing++ < SHOWN_MAX) {
         buffer_printf(r->out, "pauses    " SLICE_FMT "-%d: %s\n", SLICE_ARG(topic->name), index,
                       spare == 0 ? "it has no other replica"
                                  : "acks=all needs all its replicas (min.insync.replicas)");
