@@ -108,15 +108,18 @@ static bool any_serves(const struct image *img)
     return false;
 }
 
-/* If all disks are full, clients still need a way in, to read and to make room. */
-static const char *why_demoted(struct probes *p, const struct image *img)
+static const char *why_not_serving(struct probes *p, const struct image *img)
 {
     int32_t id = p->from.self->id;
-    if (!is_wholly_demoted(img, id) || !any_serves(img))
-        return NULL;
-    snprintf(p->said, sizeof(p->said), "The broker is demoted: " SLICE_FMT ".\n",
-             SLICE_ARG(image_find_broker(img, id)->demotion.cause));
-    return p->said;
+    p->caught_up =
+        p->caught_up || clock_monotonic_ms() - p->started_ms > CATCH_UP_MS || is_in_sync(img, id);
+    /* If all disks are full, clients still need a way in, to read and to make room. */
+    if (is_wholly_demoted(img, id) && any_serves(img) && !MUTANT(MUTANT_READY_WHILE_DEMOTED)) {
+        snprintf(p->said, sizeof(p->said), "The broker is demoted: " SLICE_FMT ".\n",
+                 SLICE_ARG(demotion_of_broker(img, id)->cause));
+        return p->said;
+    }
+    return p->caught_up ? why_not_linked(p) : "Replicas of this broker are not in sync yet.\n";
 }
 
 static const char *verdict_say(struct probes *p, const struct verdict *v)
@@ -144,13 +147,9 @@ static const char *why_not_ready(struct probes *p)
     struct image *img = quorum_image(p->from.quorum);
     if (img == NULL)
         return "The node waits for the cluster.\n";
-    p->caught_up = p->caught_up || clock_monotonic_ms() - p->started_ms > CATCH_UP_MS ||
-                   is_in_sync(img, self->id);
-    const char *demoted = why_demoted(p, img);
+    const char *why = why_not_serving(p, img);
     image_unref(img);
-    if (demoted != NULL && !MUTANT(MUTANT_READY_WHILE_DEMOTED))
-        return demoted;
-    return p->caught_up ? why_not_linked(p) : "Replicas of this broker are not in sync yet.\n";
+    return why;
 }
 
 bool probes_serve(struct probes *p, struct answer *a)
