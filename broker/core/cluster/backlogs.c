@@ -15,7 +15,7 @@ static enum error_code measure(void *arg, struct partition *p)
 static void backlog_add(struct reach *to, struct replicas *replicas, struct reach_backlog b)
 {
     struct replica *r = replicas_find_usable(replicas, b.topic_id, b.partition);
-    if (r != NULL && replica_ask(r, measure, &b) == ERR_NONE)
+    if (replica_ask(r, measure, &b) == ERR_NONE)
         vec_push(&to->backlogs, b);
     replica_unref(r);
 }

@@ -24,7 +24,7 @@ static bool is_put_off(struct replicas *replicas, const struct image *img, struc
     int queues;
     (void)image_shares(img, &queues);
     struct replica *r = queues > 0 ? replicas_find_usable(replicas, topic_id, index) : NULL;
-    bool stays = r != NULL && replica_ask(r, stay_check, NULL) == ERR_NONE;
+    bool stays = replica_ask(r, stay_check, NULL) == ERR_NONE;
     replica_unref(r);
     return stays;
 }

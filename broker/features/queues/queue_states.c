@@ -227,7 +227,7 @@ static enum error_code log_ask(const struct claim *c, replica_check *ask, struct
 {
     struct replica *r =
         replicas_find(c->states->parts.replicas, c->named.topic_id, c->named.partition);
-    enum error_code err = r != NULL ? replica_ask(r, ask, q) : ERR_NOT_LEADER_OR_FOLLOWER;
+    enum error_code err = replica_ask(r, ask, q);
     replica_unref(r);
     return err;
 }

@@ -176,6 +176,8 @@ bool replica_fetch_position(struct replica *r, int32_t leader, struct fetcher_po
 
 enum error_code replica_ask(struct replica *r, replica_check *check, void *arg)
 {
+    if (r == NULL)
+        return ERR_NOT_LEADER_OR_FOLLOWER;
     mutex_lock(&r->lock);
     enum error_code err = r->partition != NULL ? check(arg, r->partition) : ERR_KAFKA_STORAGE_ERROR;
     mutex_unlock(&r->lock);

@@ -74,5 +74,6 @@ void replica_mark_truncating(struct replica *r, bool truncating);
 /* As replicas_find(), but it also returns NULL for a replica with that mark. */
 struct replica *replicas_find_usable(struct replicas *rs, struct uuid topic_id, int32_t index);
 
-/* Calls check() as replica_append_checked() does, but appends nothing. */
+/* Calls check() as replica_append_checked() does, but appends nothing. If r is NULL, the result is
+ * ERR_NOT_LEADER_OR_FOLLOWER. */
 enum error_code replica_ask(struct replica *r, replica_check *check, void *arg) MUST_CHECK;
