@@ -74,14 +74,15 @@ static void folders_watch(struct health_reports *h, int64_t now_ms)
     h->held_up = stalled_ms >= PROBE_MS && net_stuck_ms(h->parts->net) >= stall_ms / 2;
 }
 
-/* Without a quorum no broker has a lease, so clients may as well wait here. And a process that was
- * paused gets the time to learn what has happened. */
-static bool is_replaced(struct health_reports *h, bool leased) ON(NET)
+/* Without a quorum no broker has a lease, so clients may as well wait here. Voters that have ended
+ * show that (read_lease.h), and so do most peers if they stand still. And a process that was paused
+ * gets the time to learn what has happened. */
+static bool is_replaced(struct health_reports *h) ON(NET)
 {
     int64_t now_ms = clock_monotonic_ms();
     bool paused = now_ms - h->turned_ms >= h->session_ms;
     h->turned_ms = now_ms;
-    if (leased || paused || pings_most_are_down(h->pings))
+    if (self_reading(h->parts->self) == READING_ALL || paused || pings_most_are_down(h->pings))
         h->needed_ms = now_ms;
     return h->stale || now_ms - h->needed_ms >= h->session_ms;
 }
@@ -92,7 +93,7 @@ static bool is_replaced(struct health_reports *h, bool leased) ON(NET)
 static void clients_release(struct health_reports *h, const struct image *img) ON(NET)
 {
     struct self *self = h->parts->self;
-    bool leased = self_has_lease(self), replaced = is_replaced(h, leased);
+    bool leased = self_has_lease(self), replaced = is_replaced(h);
     atomic_store(&self->replaced, replaced);
     enum demotion_kind state = replaced ? REPLACED : broker_demotion(img, self->id);
     if (state > MAX(h->worst, (enum demotion_kind)DEMOTION_SLOW) && !atomic_load(&self->resigned)) {

@@ -128,7 +128,9 @@ def test_commands_read_from_the_last_machine_without_waiting_for_the_others(clus
     assert b"its metadata may be old" in done.stderr and took_s < 1
 
 
-def test_a_broker_that_knows_that_there_is_no_quorum_closes_nothing(cluster):
+@pytest.mark.parametrize("brokers", [3, 6])
+def test_a_broker_that_knows_that_there_is_no_quorum_closes_nothing(make_cluster, brokers):
+    cluster = make_cluster(brokers)
     cluster.create_on("t", [1, 2, 3])
     for node in 2, 3:
         cluster.kill(node)
