@@ -121,9 +121,9 @@ struct read_lease *read_lease_start(const struct link_parts *parts)
     struct read_lease *r = mem_zalloc(sizeof(*r));
     r->parts = parts;
     r->session_ms = config_number(parts->config, CONFIG_SESSION_TIMEOUT_MS);
-    r->heartbeat_ms = config_number(parts->config, CONFIG_HEARTBEAT_MS);
     r->lease_ms =
         controller_lease_ms(r->session_ms, config_number(parts->config, CONFIG_QUORUM_ELECTION_MS));
+    r->heartbeat_ms = MIN(config_number(parts->config, CONFIG_HEARTBEAT_MS), r->lease_ms / 2);
     FOR_EACH (v, r->voters, QUORUM_VOTERS_MAX)
         v->all = r;
     return r;
