@@ -17,7 +17,7 @@
 #include "proto/base/troubles.h"
 
 #define RETRY_MS 1000 /* until libraft repeats what the disk has refused */
-#define LATE_MS  500
+#define LATE_MS  2500
 #define ATTEMPTS 10
 #define LOOK_AT  64 /* how many descriptor numbers to check */
 
@@ -340,10 +340,11 @@ void log_turn(const struct quorum *q)
     if (strncmp(q->io.errmsg, "write failed", 12) == 0 ||
         strncmp(q->io.errmsg, "short write", 11) == 0)
         write_failed(q, q->io.errmsg);
-    /* A node applies what the others have stored, so nothing else shows this. */
+    /* A node applies what the others have stored, so nothing else shows this. It is set for good,
+     * because this thread may be the next to hang. */
     if (q->log.appends > 0 && clock_monotonic_ms() - q->log.moved_ms >= LATE_MS)
-        troubles_note(q->options.troubles, TROUBLE_METADATA_LOG, -1, q->raft_dir,
-                      "a write does not finish");
+        troubles_set(q->options.troubles, TROUBLE_METADATA_LOG, -1, q->raft_dir,
+                     "a write does not finish");
 }
 
 /* Returns what follows `words` at the beginning of `message`, or NULL. */

@@ -1,5 +1,6 @@
 """Three nodes that only vote, beside three brokers."""
 import dataclasses
+import re
 import time
 
 import pytest
@@ -81,9 +82,24 @@ def test_a_spare_controller_whose_disk_hangs_does_not_hold_up_a_drain(playing):
         with play.harms.doing("hang", spare):
             time.sleep(6)
             assert play.cluster.run("cluster", "drain", 2, at=[4], limit_s=5).status == 0
-            await_voters(play, {1, 3, 4})
+        await_voters(play, {1, 3, 4})
         assert "2 (no broker, being drained)" in play.cluster.run(
             "cluster", "status", "--full", at=[4]).text
+
+
+def test_a_hung_metadata_log_stays_a_trouble_when_the_whole_quorum_thread_hangs(playing):
+    """That thread stores a new term itself."""
+    with playing(PLAN) as play:
+        spare = play.cluster.add(only_votes=True)
+        time.sleep(3)
+        with play.harms.doing("hang", spare):
+            time.sleep(6)
+            for voter in play.nodes()[:3]:  # one of them leads
+                with play.harms.doing("stop", voter):
+                    time.sleep(2)
+            time.sleep(20)
+            told = re.findall(r"a trouble (\w+) kind=metadata_log", spare.log.read_text())
+            assert told == ["lasts"]
 
 
 def test_why_does_not_let_a_drained_controller_stop_while_it_votes(playing):
