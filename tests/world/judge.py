@@ -17,7 +17,8 @@ NOTICED_S = 2.0  # a record reaches the followers within this time
 LEASE_S, KAFKAS_LEASE_S = 0.75, 6.0
 STILL_HEARD = (*DISKS, "slow", "closed", "unreached", "mute", "cut", "oneway", "lossy")
 SILENT = (*DOWN, *DAMAGE, "pause", "isolate", "deaf")  # the cluster counts such a node as down
-FENCED = (*SILENT, "hang", "freeze", "mute")  # it stores no metadata, or sends no heartbeats
+FENCED_LATER = ("hang", "freeze", "mute")  # it stores no metadata, or sends no heartbeats
+SESSION_S = 1.5
 LINGERING = (*LINKS, "pause", "hang", "freeze")  # the cluster may react when these have ended
 STOP_WAITS_S = 10.0  # for a follower that makes no progress
 
@@ -101,13 +102,18 @@ def _harms_of(story: Story, nodes: set[int], start: float, end: float) -> list[H
             and nodes.intersection(harm.nodes()) and harm.overlaps(start, end)]
 
 
+def _fences(harm: Harm) -> bool:
+    return harm.kind in SILENT or (
+        harm.kind in FENCED_LATER and harm.ended_at - harm.began_at >= SESSION_S)
+
+
 def _stop_may_lose(plan: Plan, story: Story, stop: Harm, followers: set[int]) -> bool:
     """A stop does not wait for followers that are fenced, which matters only if too few are left in
     sync, nor for long without a quorum. Otherwise it gives up after 10 s without progress."""
     since, until = _look_back(story, stop.began_at, NOTICED_S), stop.began_at + NOTICED_S
     harms = _harms_of(story, followers, since, until)
     fenced = {harm.node for harm in story.harms
-              if harm.kind in FENCED and harm.node != stop.node and harm.overlaps(since, until)}
+              if harm.node != stop.node and harm.overlaps(since, until) and _fences(harm)}
     too_few = len(fenced & followers) > plan.clients.replicas - plan.clients.min_isr
     return too_few or not _has_quorum(plan, story, fenced, since) or any(
         harm.kind in STILL_HEARD and harm.ended_at >= stop.began_at + STOP_WAITS_S

@@ -107,6 +107,7 @@ def test_a_follower_that_stayed_in_the_isr_still_has_to_catch_up(killed_at, is_f
     ([("full", 2, 10, 41)], 3, False),  # but only for 10 s
     ([("hang", 2, 10, 35)], 3, False),  # it is fenced
     ([("hang", 2, 10, 35)], 2, True),
+    ([("stop", 2, 10, 25), ("hang", 2, 30, 31)], 3, True),  # too short for a fence
     ([("pause", 2, 10, 35), ("pause", 3, 10, 35)], 1, False),  # there is no quorum
     ([("thin", 2, 10, 60)], 3, True),  # it makes progress
 ])
