@@ -60,6 +60,8 @@ def test_a_session_begins_anew_when_the_lease_is_back(make_cluster, sessions, an
     coordinator = until(lambda: cluster.coordinator("patient"), what="a coordinator")
     others = [n for n in cluster.ids() if n != coordinator]
     with cluster.connect(coordinator) as conn:
+        until(lambda: groups.heartbeat(conn, "patient", 1, "m") == UNKNOWN_MEMBER_ID,
+              what="the end of the takeover")
         me = groups.join_fully(conn, "patient", session_ms=1000 * session_s, rebalance_ms=300000)
         assert groups.sync_group(conn, "patient", me.generation, me.member).error == 0
         for node in others:
