@@ -5,6 +5,7 @@
 
 #include "proto/base/waiting.h"
 #include "replication/log/log_internal.h"
+#include "replication/log/recovery/hidden_indexes.h"
 #include "replication/log/summary.h"
 
 /* --- Checking --- */
@@ -140,38 +141,22 @@ int index_rebuild_swap(struct log *log, struct segment *seg, const struct segmen
     return 0;
 }
 
-/* A start trusts the closed segments below the stored recovery point, so this cannot wait for the
- * next flush. Call it before their summaries are replaced: the old ones reveal a torn index.
- * Entries that cannot be written now stay in memory, as at a start. */
-static int sync_txn_indexes(struct log *log, size_t first)
-{
-    int err = 0;
-    for (size_t i = first; err == 0 && i + 1 < log->segments.count; i++) {
-        struct txn_index *txns = &log->segments.items[i]->txns;
-        err = txn_index_store(txns);
-        if (err == 0 || fs_error_passes(err))
-            err = txn_index_sync(txns);
-    }
-    return err != 0 ? err : log->fs->sync_dir(log->fs->arg, log->dir);
-}
-
 enum error_code log_replay_from(struct log *log, const struct segment *seg, int64_t now_ms)
 {
     log->compaction = NULL; /* it was planned with the old state */
-    size_t first = log_segment_floor(log, seg->base_offset);
-    int err = log_rebuild_producers(log, seg->base_offset, now_ms);
-    waiting_allow_begin(); /* this is rare, and has read all these segments with the lock */
+    size_t first = log_segment_floor(log, seg->base_offset), end = log->segments.count;
+    waiting_allow_begin(); /* this is rare, and reads all these segments with the lock anyway */
+    int err = hidden_indexes_hide(log, first, end);
     if (err == 0)
-        err = sync_txn_indexes(log, first);
-    waiting_allow_end();
-    if (err != 0)
-        return log_half_done(log, "rebuild producer state", err);
-    for (size_t i = first; i < log->segments.count; i++) {
-        struct segment *later = log->segments.items[i];
-        later->snapshot_crc = 0;
-        atomic_store(&later->indexed, false);
-        if (later != log_active(log) && segment_indexes_are_stored(later))
-            summary_store(log, later);
+        err = log_rebuild_producers(log, seg->base_offset, now_ms);
+    for (size_t i = first; err == 0 && i < end; i++) {
+        log->segments.items[i]->snapshot_crc = 0;
+        atomic_store(&log->segments.items[i]->indexed, false);
     }
-    return ERR_NONE;
+    if (err == 0)
+        err = hidden_indexes_store(log, first, end);
+    if (err == 0)
+        err = hidden_indexes_show(log, first, end);
+    waiting_allow_end();
+    return err == 0 ? ERR_NONE : log_half_done(log, "rebuild producer state", err);
 }

@@ -27,12 +27,10 @@
 #include "replication/log/log_journal.h"
 #include "replication/log/log_purges.h"
 #include "replication/log/log_start.h"
+#include "replication/log/recovery/hidden_indexes.h"
 #include "replication/log/recovery/log_cut.h"
 #include "replication/log/recovery/recovery_internal.h"
 #include "replication/log/summary.h"
-
-/* End of the name of an unfinished offset index, which no start reads. */
-#define NOT_WHOLE_YET ".tmp"
 
 /* Below the recovery point, checksums are checked where that is cheap, and where the producers'
  * last batches are. */
@@ -258,69 +256,16 @@ static int rebuild_segment(struct log *log, struct segment *seg, int64_t recover
 /* Rebuilds the indexes of a segment. The transaction indexes from this segment on are emptied as
  * well, and are rebuilt together with the producer state. If the process stops before that is
  * finished, some of them lack aborted transactions. So the offset index gets its name only when all
- * of them are complete (show_indexes()). Without it, the next start rebuilds everything again. */
+ * of them are complete (hidden_indexes.h). Without it, the next start rebuilds everything again. */
 static int reindex_segment(struct log *log, struct segment *seg)
 {
-    char path[FS_PATH_MAX];
     LOG_WARN("rebuilding indexes", "segment=%s", seg->path);
-    segment_path(seg, ".index" NOT_WHOLE_YET, path);
     int err = index_forget(&seg->offsets);
     if (err != 0)
         return err;
-    index_rename(&seg->offsets, path);
+    seg->offsets.hidden = true; /* there is no file to rename */
     log->recovery.reindexed = true;
     return rebuild_segment(log, seg, INT64_MAX);
-}
-
-static bool is_hidden(const struct segment *seg)
-{
-    return file_name_ends_with(seg->offsets.path, NOT_WHOLE_YET);
-}
-
-static int name_index(struct log *log, struct segment *seg, const char *suffix)
-{
-    char path[FS_PATH_MAX];
-    segment_path(seg, suffix, path);
-    int err = log->fs->rename(log->fs->arg, seg->offsets.path, path);
-    index_rename(&seg->offsets, path);
-    return err == -ENOENT ? 0 : err; /* there is no file yet, because all entries are in memory */
-}
-
-/* Stores the indexes of closed segments that were read again. If the disk is full, some entries
- * stay in memory. The offset index then loses its name, so that the next start rebuilds all
- * indexes. Otherwise consumers would see aborted records, because the transaction index lacks its
- * last entries. */
-static int store_indexes(struct log *log)
-{
-    int err = 0;
-    for (size_t i = log_segment_floor(log, log->recovery.txns_from);
-         err == 0 && i < log->segments.count; i++) {
-        struct segment *seg = log->segments.items[i];
-        if (i + 1 == log->segments.count && !is_hidden(seg))
-            break;
-        err = segment_store_indexes(seg);
-        if (err == 0)
-            summary_store(log, seg);
-        if (fs_error_passes(err))
-            err = name_index(log, seg, ".index" NOT_WHOLE_YET);
-    }
-    return err;
-}
-
-/* Gives the indexes of reindex_segment() their names. They are synced here, because no flush will
- * sync them. */
-static int show_indexes(struct log *log)
-{
-    int err = 0;
-    for (size_t i = log_segment_floor(log, log->recovery.txns_from);
-         err == 0 && i < log->segments.count; i++)
-        err = segment_sync_indexes(log->segments.items[i]);
-    if (err == 0)
-        err = log->fs->sync_dir(log->fs->arg, log->dir);
-    for (size_t i = 0; err == 0 && i < log->segments.count; i++)
-        if (is_hidden(log->segments.items[i]) && segment_indexes_are_stored(log->segments.items[i]))
-            err = name_index(log, log->segments.items[i], ".index");
-    return err;
 }
 
 /* Loads a segment with its indexes. They are rebuilt from the log if they do not match it. */
@@ -463,9 +408,10 @@ static int recover_producers(struct log *log, int64_t now_ms)
     int err = log->recovery.reindexed ? log->fs->sync_dir(log->fs->arg, log->dir) : 0;
     if (err == 0)
         err = log_rebuild_producers(log, log->recovery.txns_from, now_ms);
+    size_t first = log_segment_floor(log, log->recovery.txns_from), end = log->segments.count;
     if (err == 0)
-        err = store_indexes(log);
-    return err == 0 && log->recovery.reindexed ? show_indexes(log) : err;
+        err = hidden_indexes_store(log, first, end);
+    return err == 0 && log->recovery.reindexed ? hidden_indexes_show(log, first, end) : err;
 }
 
 /* Notes how far the log is on disk, as far as that is known, and what else the first flush has to

@@ -2,6 +2,7 @@
 #include "replication/log/segments/index.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "proto/wire.h"
@@ -39,6 +40,34 @@ void index_rename(struct index *ix, const char *path)
 {
     free(ix->path);
     ix->path = mem_strdup(path);
+}
+
+/* ix->path does not change with the name, because flushes and the scrubber read it without a
+ * lock. */
+static const char *file_path(const struct index *ix, bool hidden, char path[FS_PATH_MAX])
+{
+    if (!hidden)
+        return ix->path;
+    snprintf(path, FS_PATH_MAX, "%s.tmp", ix->path);
+    return path;
+}
+
+static int open_file(const struct index *ix, enum fs_open_mode mode, struct fs_file *file)
+{
+    char path[FS_PATH_MAX];
+    return ix->fs->open(ix->fs->arg, file_path(ix, ix->hidden, path), mode, file);
+}
+
+int index_set_hidden(struct index *ix, bool hidden)
+{
+    char from[FS_PATH_MAX], to[FS_PATH_MAX];
+    if (ix->hidden == hidden)
+        return 0;
+    int err = ix->fs->rename(ix->fs->arg, file_path(ix, !hidden, from), file_path(ix, hidden, to));
+    if (err != 0 && err != -ENOENT) /* there is no file yet if all entries are in memory */
+        return err;
+    ix->hidden = hidden;
+    return 0;
 }
 
 /* Whether `b` may come after `a`. */
@@ -107,7 +136,7 @@ int index_load(struct index *ix, bool thorough)
     struct fs_file file;
     buffer_clear(&ix->pending);
     ix->count = ix->count_stored = 0;
-    int err = ix->fs->open(ix->fs->arg, ix->path, FS_READ, &file);
+    int err = open_file(ix, FS_READ, &file);
     if (err != 0)
         return err;
     err = load_open(ix, file, thorough);
@@ -131,7 +160,7 @@ int index_append(struct index *ix, struct index_entry entry)
 int index_store(struct index *ix)
 {
     struct fs_file file;
-    int err = ix->fs->open(ix->fs->arg, ix->path, FS_CREATE, &file);
+    int err = open_file(ix, FS_CREATE, &file);
     if (err != 0)
         return err;
     if (ix->pending.size > 0)
@@ -148,7 +177,7 @@ int index_store(struct index *ix)
 int index_sync(const struct index *ix)
 {
     struct fs_file file;
-    int err = ix->fs->open(ix->fs->arg, ix->path, FS_WRITE, &file);
+    int err = open_file(ix, FS_WRITE, &file);
     if (err == -ENOENT)
         return 0; /* the segment was deleted meanwhile */
     if (err != 0)
@@ -192,7 +221,7 @@ static int read_entries(const struct index *ix, struct fs_file file, int64_t fir
 int index_read(const struct index *ix, int64_t count, uint8_t *bytes)
 {
     struct fs_file file;
-    int err = count > 0 ? ix->fs->open(ix->fs->arg, ix->path, FS_READ, &file) : 0;
+    int err = count > 0 ? open_file(ix, FS_READ, &file) : 0;
     if (count == 0 || err != 0)
         return err;
     err = read_entries(ix, file, 0, count, bytes);
@@ -207,7 +236,8 @@ struct index_entry index_entry_at(const struct index *ix, const uint8_t *bytes, 
 
 int index_replace(struct index *ix, const struct index *by)
 {
-    int err = ix->fs->rename(ix->fs->arg, by->path, ix->path);
+    char path[FS_PATH_MAX];
+    int err = ix->fs->rename(ix->fs->arg, by->path, file_path(ix, ix->hidden, path));
     if (err != 0)
         return err;
     buffer_clear(&ix->pending);
@@ -256,7 +286,7 @@ static int floor_by(const struct index *ix, bool by_value, int64_t wanted, int64
     if (ix->count_stored == 0)
         return 0;
     struct fs_file file;
-    int err = ix->fs->open(ix->fs->arg, ix->path, FS_READ, &file);
+    int err = open_file(ix, FS_READ, &file);
     if (err != 0)
         return err;
     err = floor_in_file(ix, file, by_value, wanted, at, found);
@@ -279,7 +309,7 @@ int index_floor_value(const struct index *ix, int64_t value, struct index_entry 
 static int cut_file(struct index *ix, int64_t count)
 {
     struct fs_file file;
-    int err = ix->fs->open(ix->fs->arg, ix->path, FS_CREATE, &file);
+    int err = open_file(ix, FS_CREATE, &file);
     if (err != 0)
         return err;
     err = ix->fs->truncate(ix->fs->arg, file, count * (int64_t)entry_size(ix));
@@ -313,7 +343,8 @@ int index_truncate(struct index *ix, int64_t value_end)
 
 int index_forget(struct index *ix)
 {
-    int err = ix->fs->remove(ix->fs->arg, ix->path);
+    char path[FS_PATH_MAX];
+    int err = ix->fs->remove(ix->fs->arg, file_path(ix, ix->hidden, path));
     buffer_clear(&ix->pending);
     ix->count = ix->count_stored = 0;
     return err == -ENOENT ? 0 : err;

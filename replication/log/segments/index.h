@@ -18,6 +18,8 @@
  */
 #pragma once
 
+#include <stdatomic.h>
+
 #include "proto/base/buffer.h"
 #include "replication/log/files/fs.h"
 
@@ -29,6 +31,7 @@ struct index_entry {
 struct index {
     const struct fs *fs;
     char *path;
+    atomic_bool hidden;   /* see index_set_hidden(); any thread reads it */
     int key_size;         /* 4: offset index, 8: time index; a value has 4 */
     int64_t count;        /* all entries */
     int64_t count_stored; /* entries that are in the file; the others are in `pending` */
@@ -44,6 +47,9 @@ void index_init(struct index *ix, const struct fs *fs, const char *path, int key
 void index_deinit(struct index *ix);
 /* Call this when the file was renamed. No other thread uses the index yet. */
 void index_rename(struct index *ix, const char *path);
+/* A hidden index works as before, but its file's name ends with ".tmp", so a start removes it. This
+ * renames the file and does not sync. A call without the lock may miss the file at that moment. */
+int index_set_hidden(struct index *ix, bool hidden) MUST_CHECK;
 
 /* Reads what the file has. -ENOENT; -EBADMSG if it cannot be an index, because its size is no
  * multiple of an entry or its last entry is wrong. With `thorough`, all entries are read and their

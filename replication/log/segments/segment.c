@@ -66,10 +66,7 @@ void segment_folder_renamed(struct segment *seg, const char *folder)
     snprintf(path, sizeof(path), "%s/%020" PRId64, folder, seg->base_offset);
     free(seg->path);
     seg->path = mem_strdup(path);
-    /* Recovery may have left the offset index under another name. */
-    snprintf(path, sizeof(path), "%s%s", folder, strrchr(seg->offsets.path, '/'));
     name_indexes(seg);
-    index_rename(&seg->offsets, path);
 }
 
 void segment_ref(struct segment *seg)

@@ -1,6 +1,7 @@
 #include "log_fixture.h"
 
 #include "replication/log/recovery/index_audit.h"
+#include "replication/log/summary.h"
 
 static void append_txn(struct log *log, int64_t producer_id, int32_t sequence)
 {
@@ -163,6 +164,83 @@ LOG_TEST(an_index_that_is_built_again_on_a_full_disk_is_served_and_no_start_trus
     log = reopen(&config, false, 20); /* the file has one whole entry */
     assert_string_equal(aborted(log, 0, 19), "8@4 9@8 ");
     log_close(log);
+}
+
+static int write_nothing(void *arg, struct fs_file file, const struct iovec *parts, int count,
+                         int64_t position)
+{
+    (void)arg, (void)file, (void)parts, (void)count, (void)position;
+    return -ENOSPC;
+}
+
+static void remove_summary(const struct segment *seg)
+{
+    char path[FS_PATH_MAX];
+    segment_path(seg, SUMMARY_SUFFIX, path);
+    assert_int_equal(unlink(path), 0);
+}
+
+/* Restarts with the recovery point above the closed segments. Returns whether indexes were built
+ * again. */
+static bool restart_and_check_aborts(struct log *log, const struct log_config *config)
+{
+    log_close(log);
+    log = reopen(config, false, 20);
+    bool reindexed = log->recovery.reindexed;
+    const char *found = aborted(log, 0, 19);
+    log_close(log);
+    assert_string_equal(found, "8@4 9@8 ");
+    return reindexed;
+}
+
+LOG_TEST(no_start_trusts_an_empty_index_that_a_full_disk_kept_from_being_corrected)
+{
+    struct log_config config = log_config_default();
+    struct log *log = closed_transactions(&config);
+    struct segment *seg = log->segments.items[0];
+    assert_int_equal(txn_index_truncate(&seg->txns, 0), 0);
+    summary_store(log, seg);
+    faults.fs.write = write_nothing;
+    assert_int_equal(log_replay_from(log, seg, 0), ERR_NONE);
+    read_all(log, 0, 100);
+    faults.fs.write = fault_write;
+    restart_and_check_aborts(log, &config);
+}
+
+LOG_TEST(no_start_trusts_an_unfinished_index_without_a_summary)
+{
+    struct log_config config = log_config_default();
+    struct log *log = closed_transactions(&config);
+    remove_summary(log->segments.items[0]);
+    faults.write_error = -ENOSPC;
+    assert_int_equal(log_replay_from(log, log->segments.items[0], 0), ERR_NONE);
+    faults.write_error = 0;
+    restart_and_check_aborts(log, &config);
+}
+
+static int truncate_and_fail(void *arg, struct fs_file file, int64_t size)
+{
+    assert_int_equal(fault_truncate(arg, file, size), 0);
+    return -EIO;
+}
+
+LOG_TEST(no_start_trusts_an_index_whose_rebuild_was_interrupted)
+{
+    struct log_config config = log_config_default();
+    struct log *log = closed_transactions(&config);
+    remove_summary(log->segments.items[0]);
+    faults.fs.truncate = truncate_and_fail;
+    assert_int_not_equal(log_replay_from(log, log->segments.items[0], 0), ERR_NONE);
+    faults.fs.truncate = fault_truncate;
+    restart_and_check_aborts(log, &config);
+}
+
+LOG_TEST(a_start_trusts_an_index_whose_rebuild_was_finished)
+{
+    struct log_config config = log_config_default();
+    struct log *log = closed_transactions(&config);
+    assert_int_equal(log_replay_from(log, log->segments.items[0], 0), ERR_NONE);
+    assert_false(restart_and_check_aborts(log, &config));
 }
 
 static int sync_dir_without_descriptors(void *arg, const char *path)
