@@ -167,6 +167,12 @@ static void rebuild_indexes(struct visit *v)
     segment_unref(made);
 }
 
+static void finish_indexes(struct replica *r, const struct segment *seg) HOLDS(r->lock)
+{
+    if (log_finish_indexes(replica_log(r), seg) != ERR_NONE)
+        replica_offline(ENTRY(r), "its indexes could not be written");
+}
+
 /* All batches are good, so the segment's first readers need not check them (first_read.h). */
 static void note_good(struct visit *v)
 {
@@ -182,6 +188,8 @@ static void note_good(struct visit *v)
         seg->suspect = seg->unchecked = false;
         if (v->audit.txns_wrong)
             replica_replay_from(v->r, seg);
+        else if (!v->active && seg->offsets.hidden)
+            finish_indexes(v->r, seg);
         else if (!v->active && !v->audit.wrong && !seg->summarized &&
                  segment_indexes_are_stored(seg))
             summary_store(log, seg);

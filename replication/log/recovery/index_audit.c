@@ -160,3 +160,14 @@ enum error_code log_replay_from(struct log *log, const struct segment *seg, int6
     waiting_allow_end();
     return err == 0 ? ERR_NONE : log_half_done(log, "rebuild producer state", err);
 }
+
+enum error_code log_finish_indexes(struct log *log, const struct segment *seg)
+{
+    size_t at = log_segment_floor(log, seg->base_offset);
+    waiting_allow_begin(); /* this is rare */
+    int err = hidden_indexes_store(log, at, at + 1);
+    if (err == 0 && segment_indexes_are_stored(seg))
+        err = hidden_indexes_show(log, at, at + 1);
+    waiting_allow_end();
+    return err == 0 || fs_is_short(err) ? ERR_NONE : log_half_done(log, "store index", err);
+}

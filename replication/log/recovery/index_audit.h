@@ -44,3 +44,6 @@ int index_rebuild_swap(struct log *log, struct segment *seg, const struct segmen
  * error the log has failed. */
 enum error_code log_replay_from(struct log *log, const struct segment *seg,
                                 int64_t now_ms) MUST_CHECK;
+/* Writes the entries of a closed segment that a full disk has left in memory, if there is room now.
+ * The log's lock is held. After an error the log has failed. */
+enum error_code log_finish_indexes(struct log *log, const struct segment *seg) MUST_CHECK;

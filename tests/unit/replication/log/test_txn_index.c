@@ -243,6 +243,21 @@ LOG_TEST(a_start_trusts_an_index_whose_rebuild_was_finished)
     assert_false(restart_and_check_aborts(log, &config));
 }
 
+LOG_TEST(entries_that_stayed_in_memory_are_written_when_there_is_room)
+{
+    struct log_config config = log_config_default();
+    struct log *log = closed_transactions(&config);
+    struct segment *seg = log->segments.items[0];
+    faults.write_error = -ENOSPC;
+    assert_int_equal(log_replay_from(log, seg, 0), ERR_NONE);
+    assert_int_equal(log_finish_indexes(log, seg), ERR_NONE);
+    assert_true(seg->offsets.hidden);
+    faults.write_error = 0;
+    assert_int_equal(log_finish_indexes(log, seg), ERR_NONE);
+    power_cut();
+    assert_false(restart_and_check_aborts(log, &config));
+}
+
 static int sync_dir_without_descriptors(void *arg, const char *path)
 {
     (void)arg, (void)path;
