@@ -1,5 +1,6 @@
 /* What follows from tables.def, with rows in the tables. */
 #include "coord/database/database_internal.h"
+#include "coord/database/point_brokers.h"
 #include "coord/image/image_deleted.h"
 #include "coord/image/image_mirrors.h"
 #include "coord/image/image_tier.h"
@@ -153,9 +154,9 @@ TEST_WITH(topics_that_are_deleted_together_read_the_offsets_once, set_up, tear_d
     buffer_deinit(&second);
 }
 
-TEST_WITH(a_move_back_is_loaded_again_as_one, set_up, tear_down)
+/* The topic "t" goes back from broker 2 to broker 1. */
+static void begin_move_back(struct node *n)
 {
-    struct node *n = *state;
     for (int32_t id = 2; id <= 3; id++) {
         assert_int_equal(stored(n, kit_register(&n->k, id, 1, -1, NULL)), ERR_NONE);
         assert_int_equal(stored(n, KIT_UNFENCE(&n->k, id)), ERR_NONE);
@@ -167,5 +168,66 @@ TEST_WITH(a_move_back_is_loaded_again_as_one, set_up, tear_down)
     assert_int_equal(stored(n, KIT_UNFENCE(&n->k, 1)), ERR_NONE);
     assert_int_equal(stored(n, kit_isr(&n->k, "t", IDS(1, 2), 2)), ERR_NONE);
     OK(alter_reassignment, SLICE("t"), 0, NULL, -1, true);
+}
+
+TEST_WITH(a_move_back_is_loaded_again_as_one, set_up, tear_down)
+{
+    struct node *n = *state;
+    begin_move_back(n);
     assert_true(kit_partition(&n->k, "t", 0)->move_canceled);
+}
+
+/* Restores a point with a move back, and puts the logs on `node_id`. `sql` changes the point first.
+ * `brokers_count` is that of --brokers. Returns whether the move then counts as canceled. */
+static bool restored_as_canceled(const char *sql, size_t brokers_count, int32_t node_id)
+{
+    char path[128], copy[160];
+    struct point_file file;
+    sqlite3 *db;
+    struct node *n = node_new();
+    begin_move_back(n);
+    snprintf(path, sizeof(path), "%s/point.db", n->dir);
+    snprintf(copy, sizeof(copy), "VACUUM INTO '%s'", path);
+    assert_int_equal(sqlite3_exec(n->database->db, copy, NULL, NULL, NULL), SQLITE_OK);
+    assert_int_equal(sqlite3_open(path, &db), SQLITE_OK);
+    assert_int_equal(sqlite3_exec(db, sql, NULL, NULL, NULL), SQLITE_OK);
+    assert_int_equal(sqlite3_close(db), SQLITE_OK);
+
+    assert_int_equal(point_file_read(path, false, &file), 0);
+    if (brokers_count > 0)
+        assert_int_equal(point_brokers_replace(path, &file, IDS(1, 2, 4), brokers_count), 0);
+    file.logs.items[0].node_id = node_id;
+    assert_int_equal(point_file_settle(path, &file, node_id), 0);
+    point_file_deinit(&file);
+    assert_int_equal(database_import(n->database, path), 0);
+    database_take_over(n->database, node_id, false);
+
+    struct metadata *loaded = database_load(n->database);
+    struct image *img = metadata_image(loaded);
+    bool canceled = image_find_topic(img, SLICE("t"))->partitions[0].move_canceled;
+    image_unref(img);
+    metadata_free(loaded);
+    assert_int_equal(tear_down(&(void *){n}), 0);
+    return canceled;
+}
+
+TEST(a_restore_keeps_a_move_back_that_goes_on)
+{
+    assert_true(restored_as_canceled("", 0, 2));
+}
+
+TEST(a_move_that_a_restore_ends_is_not_canceled)
+{
+    assert_false(restored_as_canceled("", 3, 1));
+}
+
+TEST(a_move_that_a_restore_begins_is_not_canceled)
+{
+    assert_false(restored_as_canceled("UPDATE partitions SET replicas='1,2', removing='2'", 0, 3));
+    assert_false(restored_as_canceled("", 3, 4));
+}
+
+TEST(a_point_of_a_release_without_canceled_moves_is_restored)
+{
+    assert_false(restored_as_canceled("ALTER TABLE partitions DROP COLUMN move_canceled", 3, 4));
 }
