@@ -87,6 +87,20 @@ static void code_mirror(const struct coder *k, struct topic_mirror *m)
     }
 }
 
+/* The partitions whose move is canceled come last. There are none below LEVEL_REPEATED_CANCELS, so
+ * the bytes of a lower level stay as they were. */
+static void code_canceled_moves(const struct coder *k, struct image_topic *t)
+{
+    for (int32_t i = 0; k->w != NULL && i < t->partitions_count; i++)
+        if (t->partitions[i].move_canceled)
+            wire_put_i32(k->w, i);
+    while (k->r != NULL && k->r->err == 0 && wire_remaining(k->r) > 0) {
+        int32_t i = wire_get_i32(k->r);
+        CHECK(i >= 0 && i < t->partitions_count);
+        t->partitions[i].move_canceled = true;
+    }
+}
+
 static void code_all(const struct coder *k, struct image_topic *t, struct acl **acls,
                      int *acls_count)
 {
@@ -108,6 +122,7 @@ static void code_all(const struct coder *k, struct image_topic *t, struct acl **
         code_slice(k, &acl->principal);
         code_slice(k, &acl->host);
     }
+    code_canceled_moves(k, t);
 }
 
 struct slice deleted_content_encode(const struct image *img, const struct image_topic *topic,

@@ -231,3 +231,15 @@ TEST(a_point_of_a_release_without_canceled_moves_is_restored)
 {
     assert_false(restored_as_canceled("ALTER TABLE partitions DROP COLUMN move_canceled", 3, 4));
 }
+
+TEST_WITH(a_move_back_is_undeleted_as_one, set_up, tear_down)
+{
+    struct node *n = *state;
+    begin_move_back(n);
+    struct uuid id = image_find_topic(kit_image(&n->k), SLICE("t"))->id;
+    OK(delete_and_keep, id, 1, 2);
+    int64_t index = image_find_deleted(kit_image(&n->k), id)->deleted_index;
+    OK(undelete_topic, .topic_id = id, .deleted_index = index, .name = SLICE("t"));
+    assert_int_not_equal(kit_partition(&n->k, "t", 0)->removing_count, 0);
+    assert_true(kit_partition(&n->k, "t", 0)->move_canceled);
+}
