@@ -5,7 +5,9 @@
  *   end, once enough of target is in sync (../image/move_end.h):
  *              replicas = target, `removing` leaves ISR and ELR, and the leader epoch is raised,
  *              so that a removed replica no longer counts
- *   cancel:    replicas = replicas - adding
+ *   cancel:    replicas = replicas - adding. If a new replica leads already and no old one is
+ *              behind, a move back to those replicas begins instead. It sets `move_canceled`, so
+ *              that a second cancel lets it go on. Its end or a new target clears that.
  *
  * If the end removes the leader, a handover comes first (metadata_handover.c).
  */
