@@ -179,6 +179,7 @@ enum error_code apply_add_to_txn(struct apply *a, const struct add_to_txn *c)
             return err;
     }
     bool changed = t->state != TXN_ONGOING;
+    int64_t stored_ms = t->updated_ms;
     begin(a, t, c->now_ms);
     FOR_EACH (p, c->partitions, c->partitions_count)
         changed = txn_add_partition(t, partition_of(p)) || changed;
@@ -186,6 +187,8 @@ enum error_code apply_add_to_txn(struct apply *a, const struct add_to_txn *c)
         changed = txn_add_group(t, c->group) || changed;
     if (changed)
         store(a, t);
+    else
+        t->updated_ms = stored_ms; /* a node that loads the row must have the same state */
     return ERR_NONE;
 }
 

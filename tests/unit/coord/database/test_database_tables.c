@@ -154,6 +154,25 @@ TEST_WITH(topics_that_are_deleted_together_read_the_offsets_once, set_up, tear_d
     buffer_deinit(&second);
 }
 
+/* OK() also compares the state in memory with the one that a node loads. */
+TEST_WITH(a_repeated_add_to_a_transaction_changes_nothing, set_up, tear_down)
+{
+    struct node *n = *state;
+    struct command_txn_producer producer = {SLICE("again"), metadata_next_producer_id(n->k.m), 0};
+    struct command_txn_partition partition = {TIERED, 0};
+    OK(init_txn_producer, .transactional_id = producer.transactional_id, .timeout_ms = 60000,
+       .producer_id = -1, .epoch = -1, .now_ms = 1);
+    OK(add_to_txn, .producer = producer, .partitions = &partition, .partitions_count = 1,
+       .now_ms = 2);
+    struct buffer before = content(n, "name='transactions'");
+    OK(add_to_txn, .producer = producer, .partitions = &partition, .partitions_count = 1,
+       .now_ms = 3);
+    struct buffer after = content(n, "name='transactions'");
+    assert_true(before.size > 0 && slice_equal(buffer_slice(&before), buffer_slice(&after)));
+    buffer_deinit(&before);
+    buffer_deinit(&after);
+}
+
 /* The topic "t" goes back from broker 2 to broker 1. */
 static void begin_move_back(struct node *n)
 {
