@@ -15,7 +15,9 @@ int32_t marker_epoch(const struct marker_epochs *m, int slot, int32_t slot_epoch
 
 bool marker_epochs_lost(struct marker_epochs *m, int slot, int32_t slot_epoch)
 {
-    if (m->slots[slot].slot_epoch != slot_epoch) {
+    if (slot_epoch < m->slots[slot].slot_epoch)
+        return false; /* the markers of a later slot epoch are above that request already */
+    if (slot_epoch > m->slots[slot].slot_epoch) {
         m->slots[slot].slot_epoch = slot_epoch;
         m->slots[slot].lost = 0;
     }

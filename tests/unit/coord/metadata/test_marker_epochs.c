@@ -28,6 +28,15 @@ TEST(a_slot_that_moved_is_above_all_before_and_counts_anew)
     assert_int_equal(marker_epoch(&m, 3, 8), last + 2);
 }
 
+TEST(a_request_from_before_the_slot_came_back_does_not_lower_the_epoch)
+{
+    struct marker_epochs m = {0};
+    marker_epochs_lost(&m, 3, 9);
+    int32_t sent = marker_epoch(&m, 3, 9);
+    marker_epochs_lost(&m, 3, 7);
+    assert_int_equal(marker_epoch(&m, 3, 9), sent);
+}
+
 TEST(after_the_last_slot_epoch_markers_are_still_taken)
 {
     struct marker_epochs m = {0};
