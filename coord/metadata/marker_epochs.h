@@ -16,10 +16,12 @@ struct marker_epochs {
     struct {
         int32_t slot_epoch;
         int32_t lost;
+        int64_t last_request; /* the one that was counted last */
     } slots[COORDINATOR_SLOTS];
 };
 
 int32_t marker_epoch(const struct marker_epochs *m, int slot, int32_t slot_epoch);
-/* Counts a lost request with markers of this slot. Returns true when the count has reached its
- * maximum. Then it stays the same until the slot gets another coordinator. */
-bool marker_epochs_lost(struct marker_epochs *m, int slot, int32_t slot_epoch);
+/* Notes a marker of a lost request. `request` is above 0 and tells requests apart, so that each
+ * counts once for a slot. Returns true when the count has reached its maximum. Then it stays the
+ * same until the slot gets another coordinator. */
+bool marker_epochs_lost(struct marker_epochs *m, int slot, int32_t slot_epoch, int64_t request);

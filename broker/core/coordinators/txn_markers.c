@@ -74,6 +74,7 @@ struct txn_markers {
     struct map endings;    /* transactional id -> struct ending */
     VEC(struct leader *) leaders;
     struct marker_epochs epochs;
+    int64_t lost_requests;
     bool stopped;
 };
 
@@ -276,15 +277,14 @@ static enum error_code cursor_next(struct answer_cursor *at)
 /* Notes a request that may still arrive late. It must not end a later transaction then. */
 static void request_lost(struct txn_markers *ms, const struct call *call)
 {
-    bool counted[COORDINATOR_SLOTS] = {false};
+    ms->lost_requests++;
     FOR_EACH (ref, call->refs.items, (ptrdiff_t)call->refs.count) {
         int slot = image_slot_of(ref->e->txn->id);
-        if (!counted[slot] && marker_epochs_lost(&ms->epochs, slot, ref->e->slot_epoch))
+        if (marker_epochs_lost(&ms->epochs, slot, ref->e->slot_epoch, ms->lost_requests))
             LOG_WARN(
                 "too many requests with markers of transactions were lost: one that comes late "
                 "may end a later transaction, until the slot moves",
                 "slot=%d leader=%d", slot, call->leader->node_id);
-        counted[slot] = true;
     }
 }
 

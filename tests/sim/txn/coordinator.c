@@ -68,7 +68,7 @@ static void marker_send(struct sim *s, int n, int i, int index, int32_t leader)
     struct message *m = message_new(MSG_MARKER, n, leader);
     int slot = image_slot_of(txn_name(i));
     if (e->marker[index] != 0)
-        marker_epochs_lost(&c->epochs, slot, e->slot_epoch);
+        marker_epochs_lost(&c->epochs, slot, e->slot_epoch, e->marker[index]);
     m->id = e->marker[index] = (int64_t)++s->order;
     e->due_ms[index] = s->now_ms + MARKER_MS;
     m->producer = i;
