@@ -1,10 +1,13 @@
 /*
- * How long transactions have been open, as their coordinator measures it.
+ * How long transactions have been open, as one broker measures it.
  *
  * The stored state of a transaction has the time of the node that wrote it. The clocks of nodes
  * differ, sometimes by years, so that time says nothing here. Instead a transaction's age is the
- * time since this coordinator first saw it, by the monotonic clock. A new coordinator starts
- * counting when it takes over.
+ * time since this broker first saw it, by the monotonic clock. A broker that lags in the metadata
+ * sees it late, so the age is never too high. If it has ended meanwhile, TIME_OUT_TXN is refused.
+ *
+ * Every broker measures all open transactions, not only those that it coordinates. Otherwise each
+ * move of a slot would start the timeout again. A restart loses the ages.
  *
  * A zeroed struct is valid and empty.
  */

@@ -249,13 +249,10 @@ static void submit(struct txns *ts, struct slice id, struct buffer *command)
     quorum_submit(ts->parts.quorum, command, COMMAND_MS, ordered, o);
 }
 
-static void time_out(struct txns *ts, const struct txn *t)
+static void time_out(struct txns *ts, const struct txn *t, int64_t age_ms)
 {
     thread_assert(&NET);
     struct buffer command = {0};
-    int64_t age_ms = txn_ages_of(&ts->ages, t->id, t->start_ms, clock_monotonic_ms());
-    if (age_ms < t->timeout_ms)
-        return;
     LOG_INFO("aborting a transaction that took too long",
              "id=" SLICE_FMT " producer_id=%lld timeout_ms=%d", SLICE_ARG(t->id),
              (long long)t->producer_id, t->timeout_ms);
@@ -279,12 +276,16 @@ static void look_at(struct txns *ts, const struct stored_txn *stored)
     thread_assert(&NET);
     struct txn *t;
     const struct image_slot *slot = &ts->slots[image_slot_of(stored->id)];
-    if (slot->node_id != ts->parts.self->id || txn_decode(stored->id, stored->value, &t) != 0)
+    if (txn_decode(stored->id, stored->value, &t) != 0)
         return;
-    if (txn_is_ending(t->state))
+    bool ours = slot->node_id == ts->parts.self->id;
+    if (t->state == TXN_ONGOING) {
+        int64_t age_ms = txn_ages_of(&ts->ages, t->id, t->start_ms, clock_monotonic_ms());
+        if (ours && age_ms >= t->timeout_ms)
+            time_out(ts, t, age_ms);
+    } else if (ours) {
         txn_markers_add(ts->markers, stored->id, stored->value, slot->epoch);
-    else
-        time_out(ts, t);
+    }
     txn_free(t);
 }
 

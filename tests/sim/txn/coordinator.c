@@ -151,14 +151,15 @@ static void end_step(struct sim *s, int n, int i)
 
 /* --- Steps --- */
 
-/* A transaction's age is how long this node has seen it, whatever the wall clocks say. */
+/* A transaction's age is how long this node has seen it, whatever the wall clocks say. Only its
+ * coordinator aborts it. */
 static void time_out(struct sim *s, int n, int i)
 {
     struct node *node = &s->nodes[n];
     const struct txn_view *v = &node->txns[i];
     const struct txn_opened *opened = &s->txn_opened[i];
     int64_t age_ms = txn_ages_of(&node->txn_coordinator.ages, txn_name(i), v->start_ms, s->now_ms);
-    if (age_ms < v->timeout_ms)
+    if (age_ms < v->timeout_ms || txn_slot(s, n, i)->node_id != n)
         return;
     if (opened->producer_id == v->producer_id && opened->epoch == v->epoch &&
         s->now_ms - opened->ms < v->timeout_ms)
@@ -178,11 +179,9 @@ static void scan(struct sim *s, int n)
     txn_ages_round(&c->ages);
     for (int i = 0; i < TXN_IDS; i++) {
         const struct image_slot *slot = &node->wired->slots[image_slot_of(txn_name(i))];
-        if (slot->node_id != n)
-            continue;
         if (node->txns[i].state == TXN_ONGOING)
             time_out(s, n, i);
-        else if (txn_is_ending(node->txns[i].state) && !c->endings[i].active)
+        else if (slot->node_id == n && txn_is_ending(node->txns[i].state) && !c->endings[i].active)
             c->endings[i] = (struct txn_ending){.active = true,
                                                 .txn = node->txns[i],
                                                 .slot_epoch = slot->epoch,
