@@ -196,12 +196,13 @@ struct epoch_question {
     struct state_epoch_end end;
 };
 
-/* A follower's log may have other records of its new leader at that offset. */
+/* A deleted record has no epoch any more, so the log's first epoch stands for it. A follower's log
+ * may have other records of its new leader at that offset. */
 static enum error_code stamp_find(void *arg, struct partition *p)
 {
     struct epoch_question *q = arg;
     const struct log *log = partition_log(p);
-    int32_t epoch = log_epoch_at(log, q->offset), before;
+    int32_t epoch = log_epoch_at(log, MAX(q->offset, log_first_epoch_start(log))), before;
     if (epoch == q->stamp.leader_epoch ||
         (partition_role(p) != PARTITION_LEADER && epoch >= partition_leader_epoch(p)))
         return ERR_NONE;

@@ -132,21 +132,33 @@ def test_acknowledgement_waits_until_its_home_has_it(shared):
     shared.await_isr(HOMES, 3)
 
 
-def test_records_that_replace_lost_ones_do_not_pass_for_finished(shared):
-    topic = shared.create_topic("unclean", 1, 2, min_insync_replicas="1")
-    queue = Queue(shared, "unclean", topic=topic)
-    leader, follower = shared.partition(queue.topic).replicas
+def queue_with_a_lone_leader(cluster, name):
+    """The follower is dead, and lacks the offsets 8 to 11. Returns the queue and the follower."""
+    queue = Queue(cluster, name, topic=cluster.create_topic(name, 1, 2, min_insync_replicas="1"))
+    follower = cluster.partition(queue.topic).replicas[1]
     work(queue)
-    shared.kill(follower)
-    shared.await_isr(queue.topic, 1)
+    cluster.await_isr(HOMES, 3)
+    cluster.kill(follower)
+    cluster.await_isr(queue.topic, 1)
     queue.produce(4)
+    return queue, follower
+
+
+def replace_records(queue, follower):
+    """The follower leads after an unclean election, and gets new records at the offsets 8 to 13."""
+    queue.cluster.kill(queue.leader())
+    queue.cluster.start(follower)
+    until(lambda: elect_uncleanly(queue.cluster, queue.topic) is None)
+    queue.produce([b"new"] * 6)
+
+
+def test_records_that_replace_lost_ones_do_not_pass_for_finished(shared):
+    queue, follower = queue_with_a_lone_leader(shared, "unclean")
     with queue.member() as member:
         member.take()
         assert member.ack((2, 2, ACCEPT), (5, 11, ACCEPT)) == 0
-    shared.kill(leader)
-    shared.start(follower)
-    until(lambda: elect_uncleanly(shared, queue.topic) is None)
-    queue.produce([b"new"] * 6)
+    leader = member.node
+    replace_records(queue, follower)
     with queue.member() as member:
         assert member.take().offsets == [*range(8, 14)]
         assert member.ack((8, 8, ACCEPT)) == 0
@@ -155,6 +167,18 @@ def test_records_that_replace_lost_ones_do_not_pass_for_finished(shared):
     shared.kill(queue.leader())  # what was forgotten must not come back with the next leader
     with queue.member(shared.await_leader(queue.topic, other_than=member.node)) as member:
         assert member.take().offsets == [*range(9, 14)]
+    shared.up_again()
+
+
+def test_records_that_replace_deleted_ones_do_not_pass_for_finished(shared):
+    queue, follower = queue_with_a_lone_leader(shared, "deleted")
+    with queue.member() as member:
+        member.take()
+        assert api.delete_records(member.conn, queue.topic, 12) == (12, 0)
+        assert member.ack((2, 2, ACCEPT), (5, 11, ACCEPT)) == 0
+    replace_records(queue, follower)
+    with queue.member() as member:
+        assert member.take().offsets == [*range(8, 14)]
     shared.up_again()
 
 
