@@ -354,14 +354,15 @@ void queue_start(struct queue *q, int64_t offset)
     begin(q, &(struct share_update){.start_offset = offset}, true);
 }
 
-/* The log may have lost records together with the state. Those that replace them are new. */
+/* The log may have lost records together with the state. Those that replace them are new.
+ * The start is stored even if the metadata has it, because only a stored one has a leader epoch by
+ * which the next leader notices lost records. */
 static void begin_without_state(struct queue *q) HOLDS(q->lock)
 {
     struct replica *r = q->is_first ? NULL : queue_replica(q);
     int64_t start = MIN(q->noted_start, r != NULL ? replica_view(r).log_end_offset : INT64_MAX);
     replica_unref(r);
-    begin(q, &(struct share_update){.start_offset = MAX(start, (int64_t)0)},
-          start < q->noted_start);
+    queue_start(q, MAX(start, (int64_t)0));
 }
 
 static void on_loaded(void *arg, const struct share_update *state)

@@ -182,6 +182,20 @@ def test_records_that_replace_deleted_ones_do_not_pass_for_finished(shared):
     shared.up_again()
 
 
+def test_records_that_replace_those_before_a_reset_do_not_pass_for_finished(shared):
+    queue, follower = queue_with_a_lone_leader(shared, "skipped")
+    queue.reset(12)
+    with queue.member() as member:
+        until(lambda: member.fetch(1, 500).error == 0 and queue.start_and_lag() == (12, 0))
+    # The next leader cannot load the queue before the new records are there.
+    set_topic(shared.address(queue.leader()), HOMES, "min.insync.replicas", "3")
+    replace_records(queue, follower)
+    set_topic(shared.address(follower), HOMES, "min.insync.replicas", "2")
+    with queue.member() as member:
+        assert member.take().offsets == [*range(8, 14)]
+    shared.up_again()
+
+
 def test_new_group_of_the_same_name_begins_without_state(shared):
     queue = work(Queue(shared, "reborn"))
     answer = queue.call("DeleteGroups", 2, shared.coordinator("reborn"), groups_names=["reborn"])
