@@ -334,9 +334,24 @@ enum error_code share_acknowledge(struct share_partition *sp, const struct share
 
 /* --- Time, the log, dead letters --- */
 
+/* A backoff that began under other settings, or under a wrong clock, ends as the settings say. */
+static void backoffs_limit(struct share_partition *sp, struct share_time time)
+{
+    int64_t latest_ms = time.wall_ms + delay_ms(&sp->rules, INT16_MAX, 0);
+    RANGES_FOR_EACH (s, &sp->ranges, SPAN_OPEN, sp->start_offset) {
+        struct span now = s;
+        now.range.due_ms = latest_ms;
+        if (s.range.deliveries > 0 && s.range.due_ms > latest_ms)
+            share_change(sp, &s, now);
+    }
+}
+
 void share_tick(struct share_partition *sp, struct share_time time)
 {
     struct span s;
+    if (time.wall_ms < sp->ticked_wall_ms - WALL_LOOK_MS) /* the clock was set back */
+        backoffs_limit(sp, time);
+    sp->ticked_wall_ms = time.wall_ms;
     while (ranges_first_lock_end(&sp->ranges, &s) && s.lock_end_ms <= time.now_ms) {
         sp->counts.expired += span_size(&s);
         give_back(sp, s, backoff_draw(sp, time));
@@ -420,18 +435,6 @@ static void reread_all(struct share_partition *sp)
     ranges_deinit(&old);
 }
 
-/* A backoff that began under other settings, or under a wrong clock, ends as the settings say. */
-static void backoffs_limit(struct share_partition *sp, struct share_time time)
-{
-    int64_t latest_ms = time.wall_ms + delay_ms(&sp->rules, INT16_MAX, 0);
-    RANGES_FOR_EACH (s, &sp->ranges, SPAN_OPEN, sp->start_offset) {
-        struct span now = s;
-        now.range.due_ms = latest_ms;
-        if (s.range.deliveries > 0 && s.range.due_ms > latest_ms)
-            share_change(sp, &s, now);
-    }
-}
-
 void share_configure(struct share_partition *sp, const struct share_rules *rules, bool reread,
                      struct share_time time)
 {
@@ -491,6 +494,7 @@ void share_init(struct share_partition *sp, const struct share_update *stored, b
                                    .ranges_max = SHARE_RANGES_MAX,
                                    .start_offset = start,
                                    .handed_end = start,
+                                   .ticked_wall_ms = time.wall_ms,
                                    .updated_start = is_new ? -1 : start,
                                    .sent = !is_new,
                                    .stored = !is_new};

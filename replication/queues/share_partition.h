@@ -63,6 +63,7 @@ struct share_partition {
     int64_t looks;          /* counts how often all that was read became void */
     int64_t sleep_offset;   /* share.delivery.delay.ms: no record from here on is due ... */
     int64_t sleep_until_ms; /* ... before this time of the wall clock; 0: none sleeps */
+    int64_t ticked_wall_ms; /* the wall clock at the last tick */
     int64_t held, delayed, archiving, finished, blocked, read_and_ready; /* from the start on */
     struct share_counts counts;
     bool stores_locks;

@@ -154,6 +154,24 @@ TEST(backoff_of_a_wrong_clock_ends_at_the_limit)
     queue_deinit(&q);
 }
 
+TEST(backoff_ends_at_the_limit_after_the_clock_is_set_back)
+{
+    struct share_rules rules = rules_default();
+    rules.backoff_ms = rules.backoff_ms_max = 5000;
+    struct queue q = queue_of(rules, 1, NULL);
+    q.time.wall_ms += 1000 * HOUR_MS;
+    assert_int_equal(take(&q, 1), 0);
+    answer(&q, 0, 0, SHARE_RELEASE);
+    share_tick(&q.sp, q.time);
+    q.time.wall_ms = WALL_MS;
+    share_tick(&q.sp, q.time);
+    pass(&q, 4999);
+    assert_int_equal(take(&q, 1), -1);
+    pass(&q, 1);
+    assert_int_equal(take(&q, 1), 0);
+    queue_deinit(&q);
+}
+
 /* A million records are due at different times within the second hour. The others are due now. */
 static struct share_note million_delayed(int64_t offset)
 {
