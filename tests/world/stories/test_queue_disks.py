@@ -1,0 +1,57 @@
+"""Queues on disks that are full."""
+import contextlib
+import time
+
+import pytest
+
+from millrace_cluster import until
+from queue_member import ACCEPT, Queue
+from raw import api
+from raw.records import batch
+from raw.wire import Closed
+
+MIB = 1 << 20
+JOB = bytes(600_000)
+
+
+def finishes_a_job(queue):
+    with contextlib.suppress(OSError, Closed), queue.member(timeout_s=5) as member:
+        offsets = member.fetch(1, 500, exact=True).offsets
+        return bool(offsets) and member.ack((offsets[0], offsets[0], ACCEPT)) == 0
+    return False
+
+
+def takes_a_record(queue):
+    with contextlib.suppress(OSError, Closed), queue.cluster.connect(queue.leader()) as conn:
+        return api.produce(conn, queue.topic, batch([JOB]), timeout_ms=1000).error == 0
+    return False
+
+
+def let_retention_delete(queue):
+    queue.configure(share_keep_unfinished="false")
+
+
+def delete_records(queue):
+    with queue.cluster.connect(queue.leader()) as conn:
+        api.delete_records(conn, queue.topic, 30)
+
+
+@pytest.mark.parametrize("way_out", [let_retention_delete, delete_records])
+@pytest.mark.parametrize("nodes", [1, 3])
+def test_a_queue_stops_on_full_disks_until_records_are_deleted(make_cluster, nodes, way_out):
+    cluster = make_cluster(nodes, log_dir_reserve_bytes=4 * MIB, log_segment_bytes=MIB,
+                           log_retention_check_interval_ms=1000)
+    topic = cluster.create_topic("jobs", 1, nodes, retention_bytes=str(6 * MIB))
+    queue = Queue(cluster, "workers", topic=topic, share_keep_unfinished="true")
+    for _ in range(40):
+        queue.produce([JOB])
+    assert finishes_a_job(queue)
+    for node in cluster.ids():
+        cluster.fill(node)
+    for _ in range(10):
+        takes_a_record(queue)
+        time.sleep(1)
+    assert not any(finishes_a_job(queue) for _ in range(5))
+    way_out(queue)
+    until(lambda: takes_a_record(queue), 120, "free space", pause_s=1)
+    until(lambda: finishes_a_job(queue), what="a finished job")
