@@ -29,7 +29,7 @@ int state_key_decode(struct slice bytes, struct state_key *out) MUST_CHECK;
  * later leader finds out whether its log has the same records. */
 struct state_partition_stamp {
     int32_t leader_epoch; /* -1: not known */
-    int64_t start_offset;
+    int64_t start_offset; /* INT64_MAX: not known */
 };
 
 enum state_kind {

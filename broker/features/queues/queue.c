@@ -146,7 +146,7 @@ static void update_send(struct queue *q) HOLDS(q->lock)
     if (!share_update_is_due(&q->sp))
         return;
     struct share_update update = share_update_take(&q->sp, &number);
-    claim_update(q->claim, number, &update);
+    claim_update(q->claim, q->leader_epoch, number, &update);
 }
 
 void queue_await_stored(struct queue *q, struct queue_wait *w)

@@ -56,8 +56,9 @@ struct claim {
     struct list link;       /* in states->claims */
     struct list ready_link; /* in sender->ready */
     struct state_claim state;
-    bool ended;  /* fenced or closed */
-    bool asking; /* in the sender's call */
+    int32_t leader_epoch; /* of the last update */
+    bool ended;           /* fenced or closed */
+    bool asking;          /* in the sender's call */
 
     struct letters *letters;
     bool closed; /* it is freed when the sender's call has ended */
@@ -234,7 +235,8 @@ static enum error_code log_ask(const struct claim *c, replica_check *ask, struct
 }
 
 /* Returns the question, in the arena. A stamp that is too old would void what was acknowledged. So
- * there is none if the log cannot be asked, and it is looked up again if updates came meanwhile. */
+ * it is looked up again if updates came meanwhile. If the log cannot be asked, as after a failure
+ * of its disk, the stamp has the queue's leader epoch, which cannot be too old. */
 static struct slice claim_ask(struct claim *c, struct arena *arena, struct buffer *scratch)
 {
     struct queue_states *h = c->states;
@@ -244,9 +246,10 @@ static struct slice claim_ask(struct claim *c, struct arena *arena, struct buffe
     while (q.offset != c->state.end_offset - 1) {
         q.offset = c->state.end_offset - 1;
         mutex_unlock(&h->lock);
-        if (log_ask(c, stamp_find, &q) != ERR_NONE)
-            q.stamp.leader_epoch = -1;
+        enum error_code err = log_ask(c, stamp_find, &q);
         mutex_lock(&h->lock);
+        if (err != ERR_NONE)
+            q.stamp = (struct state_partition_stamp){c->leader_epoch, INT64_MAX};
     }
     state_claim_ask(&c->state, q.stamp, scratch);
     mutex_unlock(&h->lock);
@@ -554,10 +557,12 @@ struct claim *queue_states_claim(struct queue_states *h, const struct claim_term
     return c;
 }
 
-void claim_update(struct claim *c, int64_t number, const struct share_update *update)
+void claim_update(struct claim *c, int32_t leader_epoch, int64_t number,
+                  const struct share_update *update)
 {
     mutex_lock(&c->states->lock);
     if (!c->ended) {
+        c->leader_epoch = leader_epoch;
         state_claim_update(&c->state, number, update);
         claim_ready(c->states, c);
     }

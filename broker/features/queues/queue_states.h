@@ -62,8 +62,10 @@ struct claim_callbacks {
 struct claim *queue_states_claim(struct queue_states *h, const struct claim_terms *terms,
                                  const struct claim_callbacks *callbacks, void *arg);
 /* Call it only after loaded(). The update is copied. Numbers grow, and are above 0. A record should
- * be archiving in one update only, because each gets its own letter. */
-void claim_update(struct claim *c, int64_t number, const struct share_update *update);
+ * be archiving in one update only, because each gets its own letter. `leader_epoch` is the queue's:
+ * none of its records has a later one. */
+void claim_update(struct claim *c, int32_t leader_epoch, int64_t number,
+                  const struct share_update *update);
 /* Updates that are not stored yet may be lost. */
 void claim_close(struct claim *c);
 

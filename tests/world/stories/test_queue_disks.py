@@ -1,9 +1,10 @@
-"""Queues on disks that are full."""
+"""Queues on disks that are full, or that fail."""
 import contextlib
 import time
 
 import pytest
 
+from messages import ask
 from millrace_cluster import until
 from queue_member import ACCEPT, Queue
 from raw import api
@@ -55,3 +56,34 @@ def test_a_queue_stops_on_full_disks_until_records_are_deleted(make_cluster, nod
     way_out(queue)
     until(lambda: takes_a_record(queue), 120, "free space", pause_s=1)
     until(lambda: finishes_a_job(queue), what="a finished job")
+
+
+def test_jobs_that_are_accepted_after_the_disk_has_failed_hide_no_new_ones(make_cluster):
+    cluster = make_cluster(0, min_insync_replicas=1)
+    cluster.disks = 2
+    cluster.up(3)
+    for topic in "other", "jobs":
+        cluster.create_on(topic, [1, 2])
+    assert (cluster.data(1, 1) / "jobs-0").exists()
+    queue = Queue(cluster, "workers", topic="jobs")
+    queue.produce(1)
+    assert finishes_a_job(queue)
+    cluster.kill(2)
+    cluster.await_isr("jobs", 1)
+    queue.produce(4)
+    with queue.member() as member:
+        assert member.take().offsets == [1, 2, 3, 4]
+        cluster.disk(1, 1).failing_syncs = 1000
+        assert not takes_a_record(queue)
+        assert member.ack((1, 4, ACCEPT)) == 0
+    cluster.start(2)
+
+    def is_elected():
+        with cluster.connect(3) as conn:
+            ask(conn, "ElectLeaders", 2, election_type=1, timeout_ms=10000,
+                topic_partitions=[{"topic": "jobs", "partitions": [0]}])
+        return cluster.partition("jobs", node=2).leader == 2
+    until(is_elected)
+    queue.produce(6)
+    with queue.member() as member:
+        assert member.take().offsets == [*range(1, 7)]
