@@ -71,9 +71,11 @@ def _look_back(story: Story, at: float, seconds: float) -> float:
     return max([at - seconds, *(moment for moment in story.whole_at if moment <= at)])
 
 
-def _limit_s(story: Story, start: float, end: float) -> float:
+def _limit_s(plan: Plan, story: Story, start: float, end: float) -> float:
     since = _look_back(story, start, CAUGHT_UP_S)
     harms = [harm for harm in story.harms if harm.overlaps(since, end)]
+    if plan.queues_new_segments and any(harm.kind == "slow" for harm in harms):
+        return RECOVERY_S
     return ONE_HARM_S if len(harms) <= 1 and all(h.ended_at >= end for h in harms) else RECOVERY_S
 
 
@@ -90,7 +92,7 @@ def stalls(plan: Plan, story: Story, writes: list[Write], until: float) -> Itera
                 continue
             inside = [moment for moment in changes if last < moment < following]
             for start, end in itertools.pairwise([last, *inside, following]):
-                limit_s = _limit_s(story, start, end) + plan.later_s
+                limit_s = _limit_s(plan, story, start, end) + plan.later_s
                 if end - start > limit_s and _is_owed(plan, story, partition, last, start, end):
                     yield Finding("stall", f"from {story.clock(start)}, {partition[0]}-"
                                   f"{partition[1]} took no write for {end - start:.1f} s, though "

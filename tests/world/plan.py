@@ -132,6 +132,11 @@ class Plan:
         return self.settings.items() >= {("log.journal.bytes", 0), ("log.roll.ms", 3000)}
 
     @property
+    def queues_new_segments(self) -> bool:
+        """One thread syncs them one after another, and all writes wait meanwhile."""
+        return self.overloads_slow_disks and self.settings.get("num.flush.threads") == 1
+
+    @property
     def has_kafkas_times(self) -> bool:
         return KAFKAS_TIMES.items() <= self.settings.items()
 

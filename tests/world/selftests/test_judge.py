@@ -58,6 +58,19 @@ def test_only_replicas_that_cache_wait_for_an_unreached_one(caching, min_isr, is
                             51)) == is_finding
 
 
+@pytest.mark.parametrize("threads, harm, pause_s, is_finding", [
+    (1, "slow", 9.9, False), (1, "slow", 10.1, True),
+    (2, "slow", 5.1, True), (1, "kill", 5.1, True),
+])
+def test_one_flush_thread_without_a_journal_may_wait_longer_for_a_slow_disk(
+        threads: int, harm: str, pause_s: float, is_finding: bool) -> None:
+    settings = {"log.journal.bytes": 0, "log.roll.ms": 3000, "num.flush.threads": threads}
+    plan = replace(draw_usual(1), clients=ClientPlan(3, 2, 1), settings=settings)
+    writes = [Write("t", 0, -1, 1, at, at, 0) for at in (20, 20 + pause_s)]
+    story = story_of([(harm, 1, 20, 60)])
+    assert any(judge.stalls(plan, story, writes, 21 + pause_s)) == is_finding
+
+
 def is_needless(story: Story, min_isr: int = 2) -> bool:
     """Judges the loss of a record that node 1 has acknowledged at 20 s."""
     plan = replace(draw_usual(1), clients=ClientPlan(3, min_isr, 1))
