@@ -356,13 +356,14 @@ void queue_start(struct queue *q, int64_t offset)
 
 /* The log may have lost records together with the state. Those that replace them are new.
  * The start is stored even if the metadata has it, because only a stored one has a leader epoch by
- * which the next leader notices lost records. */
+ * which the next leader notices lost records. But no epoch is right for a start beyond the end. */
 static void begin_without_state(struct queue *q) HOLDS(q->lock)
 {
-    struct replica *r = q->is_first ? NULL : queue_replica(q);
-    int64_t start = MIN(q->noted_start, r != NULL ? replica_view(r).log_end_offset : INT64_MAX);
+    struct replica *r = queue_replica(q);
+    int64_t end = r != NULL ? replica_view(r).log_end_offset : INT64_MAX;
+    int64_t start = q->is_first ? q->noted_start : MIN(q->noted_start, end);
     replica_unref(r);
-    queue_start(q, MAX(start, (int64_t)0));
+    begin(q, &(struct share_update){.start_offset = MAX(start, (int64_t)0)}, start <= end);
 }
 
 static void on_loaded(void *arg, const struct share_update *state)

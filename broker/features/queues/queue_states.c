@@ -248,7 +248,7 @@ static struct slice claim_ask(struct claim *c, struct arena *arena, struct buffe
         mutex_unlock(&h->lock);
         enum error_code err = log_ask(c, stamp_find, &q);
         mutex_lock(&h->lock);
-        if (err != ERR_NONE)
+        if (err != ERR_NONE && q.stamp.leader_epoch != c->leader_epoch)
             q.stamp = (struct state_partition_stamp){c->leader_epoch, INT64_MAX};
     }
     state_claim_ask(&c->state, q.stamp, scratch);

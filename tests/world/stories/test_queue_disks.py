@@ -6,6 +6,7 @@ import pytest
 
 from messages import ask
 from millrace_cluster import until
+from model import MODEL
 from queue_member import ACCEPT, Queue
 from raw import api
 from raw.records import batch
@@ -58,6 +59,16 @@ def test_a_queue_stops_on_full_disks_until_records_are_deleted(make_cluster, nod
     until(lambda: finishes_a_job(queue), what="a finished job")
 
 
+def elect_2_uncleanly(cluster):
+    def is_elected():
+        with cluster.connect(3) as conn:
+            ask(conn, "ElectLeaders", 2, election_type=1, timeout_ms=10000,
+                topic_partitions=[{"topic": "jobs", "partitions": [0]}])
+        return cluster.partition("jobs", node=2).leader == 2
+    cluster.start(2)
+    until(is_elected)
+
+
 def test_jobs_that_are_accepted_after_the_disk_has_failed_hide_no_new_ones(make_cluster):
     cluster = make_cluster(0, min_insync_replicas=1)
     cluster.disks = 2
@@ -76,14 +87,55 @@ def test_jobs_that_are_accepted_after_the_disk_has_failed_hide_no_new_ones(make_
         cluster.disk(1, 1).failing_syncs = 1000
         assert not takes_a_record(queue)
         assert member.ack((1, 4, ACCEPT)) == 0
-    cluster.start(2)
-
-    def is_elected():
-        with cluster.connect(3) as conn:
-            ask(conn, "ElectLeaders", 2, election_type=1, timeout_ms=10000,
-                topic_partitions=[{"topic": "jobs", "partitions": [0]}])
-        return cluster.partition("jobs", node=2).leader == 2
-    until(is_elected)
+    elect_2_uncleanly(cluster)
     queue.produce(6)
     with queue.member() as member:
         assert member.take().offsets == [*range(1, 7)]
+
+
+def test_nor_do_they_hide_other_jobs_of_an_earlier_leader(make_cluster):
+    cluster = make_cluster(0, min_insync_replicas=1)
+    cluster.disks = 2
+    cluster.up(3)
+    for topic in "other", "jobs":
+        cluster.create_on(topic, [2, 1])
+    assert (cluster.data(1, 1) / "jobs-0").exists()
+    queue = Queue(cluster, "workers", topic="jobs")
+    queue.produce(1)
+    assert finishes_a_job(queue)
+    MODEL.links[2][1].is_cut = True
+    with cluster.connect(2) as conn:
+        assert api.produce(conn, "jobs", batch([b"only here"] * 4), acks=1).error == 0
+    time.sleep(0.1)  # its disk
+    cluster.kill(2)
+    MODEL.links[2][1].is_cut = False
+    until(lambda: cluster.partition("jobs", node=1).leader == 1)
+    queue.produce(4)
+    with queue.member() as member:
+        assert until(lambda: member.fetch(500, 500).offsets) == [1, 2, 3, 4]
+        assert member.ack((1, 1, ACCEPT)) == 0
+        cluster.disk(1, 1).failing_syncs = 1000
+        assert not takes_a_record(queue)
+        assert member.ack((2, 4, ACCEPT)) == 0
+    elect_2_uncleanly(cluster)
+    with queue.member() as member:
+        assert member.take().offsets == [1, 2, 3, 4]
+
+
+def test_a_start_beyond_the_end_of_the_log_outlasts_a_new_epoch(cluster):
+    """A mirror may copy the start before the records."""
+    cluster.create_on("jobs", [1, 2, 3], min_insync_replicas="1")
+    queue = Queue(cluster, "workers", topic="jobs")
+    queue.produce(2)
+    queue.reset(10)
+    with queue.member() as member:
+        until(lambda: member.fetch(1, 500).error == 0)
+    with cluster.connect(1) as conn:  # the end of a move raises the epoch
+        ask(conn, "AlterPartitionReassignments", 0, timeout_ms=10000, topics=[
+            {"name": "jobs", "partitions": [{"partition_index": 0, "replicas": [1, 2]}]}])
+    until(lambda: len(cluster.partition("jobs", node=1).replicas) == 2)
+    queue.produce(10)
+    cluster.stop(1)
+    until(lambda: cluster.partition("jobs", node=2).leader == 2)
+    with queue.member() as member:
+        assert member.take().offsets == [10, 11]
