@@ -1,4 +1,5 @@
-/* Asks the other brokers, round after round, while queues wait. */
+/* Asks the other brokers, round after round, while queues wait. What a broker has let go, it does
+ * not take again. So its answer outlasts the round, and nobody is awaited twice. */
 #include "broker/features/queues/succession.h"
 
 #include "broker/core/cluster/peers.h"
@@ -9,51 +10,56 @@
 #define AGAIN_MS     3
 #define AGAIN_MS_MAX 100
 
+/* The last that is known of a broker. */
+struct report {
+    int64_t heard; /* it has the image with this index */
+    VEC(struct session_partition) leaving;
+};
+
 struct succession {
     struct queues *queues;
     struct event *timer; /* NULL: stopped */
     int64_t rounds;      /* the number of the newest one */
     int64_t again_ms;
+    struct map reports; /* by node id */
 };
 
 struct round {
     struct succession *succession;
     int64_t number;
     struct image *image;
-    int64_t heard; /* all have the image with this index */
-    VEC(struct session_partition) leaving;
 };
 
-static void answered(void *arg, int32_t node_id, int err, const void *response)
+static struct report *report_get(struct succession *su, int32_t node_id)
 {
-    struct round *r = arg;
-    const struct list_leaving_shares_response *in = response;
-    int64_t common_index = atomic_load(&r->succession->queues->parts.self->common_index);
-    /* A broker that shuts down has drained its queues before it asked to leave. */
-    if (err != 0 && !image_find_broker(r->image, node_id)->shutting_down)
-        r->heard = MIN(r->heard, common_index);
-    if (err != 0)
-        return;
-    r->heard = MIN(r->heard, in->image_index);
-    FOR_EACH (p, in->partitions, in->partitions_count)
-        vec_push(&r->leaving, ((struct session_partition){p->topic_id, p->partition}));
+    struct report *h = map_find(&su->reports, MAP_KEY(node_id));
+    if (h == NULL) {
+        h = mem_alloc(sizeof(*h));
+        *h = (struct report){.heard = -1};
+        map_put(&su->reports, MAP_KEY(node_id), h);
+    }
+    return h;
 }
 
 static bool is_free(const struct round *r, const struct queue *q)
 {
     struct session_partition p = {q->row.topic_id, q->row.partition};
-    return q->image_index <= r->heard &&
-           (r->leaving.count == 0 || bsearch(&p, r->leaving.items, r->leaving.count, sizeof(p),
-                                             session_partition_compare) == NULL);
+    FOR_EACH (b, r->image->brokers, r->image->brokers_count) {
+        if ((*b)->fenced || (*b)->node_id == q->queues->parts.self->id)
+            continue;
+        const struct report *h = report_get(r->succession, (*b)->node_id);
+        if (h->heard < q->image_index ||
+            vec_search(&h->leaving, &p, session_partition_compare) != NULL)
+            return false;
+    }
+    return q->image_index <= r->image->index;
 }
 
-static void round_done(void *arg)
+/* Returns true if a queue still waits. */
+static bool claim_free_queues(const struct round *r)
 {
-    struct round *r = arg;
-    struct succession *su = r->succession;
-    struct queue_list awaiting = queues_list(su->queues, 1 << QUEUE_AWAITING);
+    struct queue_list awaiting = queues_list(r->succession->queues, 1 << QUEUE_AWAITING);
     bool open = false;
-    vec_sort(&r->leaving, session_partition_compare);
     FOR_EACH (each, awaiting.queues.items, awaiting.queues.count) {
         struct queue *q = *each;
         mutex_lock(&q->lock);
@@ -62,12 +68,37 @@ static void round_done(void *arg)
         open = open || q->phase == QUEUE_AWAITING;
         mutex_unlock(&q->lock);
     }
-    if (open && su->timer != NULL && r->number == su->rounds) {
+    queue_list_deinit(&awaiting);
+    return open;
+}
+
+static void answered(void *arg, int32_t node_id, int err, const void *response)
+{
+    struct round *r = arg;
+    const struct list_leaving_shares_response *in = response;
+    struct report *h = report_get(r->succession, node_id);
+    vec_clear(&h->leaving);
+    if (err == 0) {
+        h->heard = in->image_index;
+        FOR_EACH (p, in->partitions, in->partitions_count)
+            vec_push(&h->leaving, ((struct session_partition){p->topic_id, p->partition}));
+        vec_sort(&h->leaving, session_partition_compare);
+    } else if (image_find_broker(r->image, node_id)->shutting_down) {
+        h->heard = r->image->index; /* it has drained its queues before it asked to leave */
+    } else {
+        h->heard = atomic_load(&r->succession->queues->parts.self->common_index);
+    }
+    (void)claim_free_queues(r);
+}
+
+static void round_done(void *arg)
+{
+    struct round *r = arg;
+    struct succession *su = r->succession;
+    if (claim_free_queues(r) && su->timer != NULL && r->number == su->rounds) {
         event_add(su->timer, &(struct timeval){.tv_usec = su->again_ms * 1000});
         su->again_ms = MIN(su->again_ms + 1, (int64_t)AGAIN_MS_MAX);
     }
-    queue_list_deinit(&awaiting);
-    vec_deinit(&r->leaving);
     image_unref(r->image);
     free(r);
 }
@@ -80,7 +111,6 @@ static void round_begin(struct succession *su) ON(NET)
     struct list_leaving_shares_request in;
     struct round *r = mem_alloc(sizeof(*r));
     *r = (struct round){su, ++su->rounds, .image = quorum_image(parts->quorum)};
-    r->heard = r->image->index;
     list_leaving_shares_request_init(&in);
     peers_ask(parts->peers, su->queues->thread, r->image,
               &(struct peers_question){.api_key = API_LIST_LEAVING_SHARES,
@@ -125,6 +155,12 @@ void succession_stop(struct succession *su)
 
 void succession_free(struct succession *su)
 {
+    MAP_FOR_EACH (e, &su->reports) {
+        struct report *h = e->value;
+        vec_deinit(&h->leaving);
+        free(h);
+    }
+    map_deinit(&su->reports);
     free(su);
 }
 

@@ -26,7 +26,7 @@ def unreached(cluster, node, _other):
 
 
 def roles(cluster):
-    """Returns two plain brokers and the controller. The first gives way if their link is cut."""
+    """Returns the plain brokers and the controller. The first gives way if its link is cut."""
     return *sorted(set(cluster.ids()) - {cluster.controller()}, reverse=True), cluster.controller()
 
 
@@ -104,3 +104,21 @@ def test_a_leader_that_gets_no_metadata_hands_out_nothing_once_its_successor_doe
         api.create_topics(conn, [api.topic_spec("missed")], timeout_ms=0)
     until(lambda: jobs_from(queue, other)[1], pause_s=0.005, what="a job at the successor")
     assert jobs_from(queue, node) == ([], False)
+
+
+def test_a_queue_waits_only_once_for_a_broker_out_of_reach(make_cluster):
+    """The former leader is asked before it has the image, and so has to be asked again."""
+    cluster = make_cluster(4, auto_balance="false")
+    node, other, bystander, controller = roles(cluster)
+    cluster.create_on("t", [node, other, controller], min_insync_replicas="1")
+    queue = Queue(cluster, "workers", topic="t")
+    until(lambda: finishes_a_job(queue, controller), what="a first job")
+    MODEL.links[controller][node].delay_ns = 20_000_000
+    cut(cluster, other, bystander)
+    with cluster.connect(controller) as conn:
+        admin.reassign(conn, "t", {0: [other, node, controller]})
+        admin.elect_preferred(conn, "t", [0])
+    assert cluster.await_leader("t", other_than=node, node=controller) == other
+    began_at = time.monotonic()
+    until(lambda: finishes_a_job(queue, controller), what="a job")
+    assert time.monotonic() - began_at < 2  # a question times out after 1.5 s
