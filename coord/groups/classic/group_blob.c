@@ -99,9 +99,10 @@ int group_classic_decode(struct group_classic *g, struct slice blob, int64_t now
     bool good = known && r.err == 0 && wire_remaining(&r) == 0;
     arena_deinit(&arena);
     if (good) {
-        /* The maximum size was lowered. Members that join the next generation too late are
-         * removed. */
-        g->shrunk = g->members_count > g->config.size_max;
+        /* A rebalance is due if the maximum size was lowered: members that join too late are
+         * removed. It is also due in a group without a leader, which has just become classic. */
+        g->shrunk = g->members_count > g->config.size_max ||
+                    (g->state == GROUP_STABLE && slice_is_null(g->leader));
         g->join_deadline_ms = g->shrunk ? now_ms : GROUP_NEVER;
         return 0;
     }
