@@ -55,6 +55,13 @@ void consumer_set_encode(struct wire_writer *w, const struct partition_set *set)
     }
 }
 
+void consumer_names_encode(struct wire_writer *w, const struct consumer_names *names)
+{
+    wire_put_count(w, true, false, names->count);
+    FOR_EACH (name, names->items, names->count)
+        wire_put_string(w, true, false, *name);
+}
+
 static void put_classic(struct wire_writer *w, const struct consumer_classic *c)
 {
     size_t begin = wire_tag_begin(w, TAG_CLASSIC);
@@ -89,9 +96,7 @@ static void put_member(struct wire_writer *w, const struct consumer_member *m)
     wire_put_string(w, true, false, m->client_host);
     wire_put_string(w, true, true, m->assignor);
     wire_put_string(w, true, false, m->regex);
-    wire_put_count(w, true, false, m->topics.count);
-    FOR_EACH (name, m->topics.items, m->topics.count)
-        wire_put_string(w, true, false, *name);
+    consumer_names_encode(w, &m->topics);
     wire_put_i32(w, m->rebalance_timeout_ms);
     wire_put_i32(w, m->epoch);
     wire_put_i32(w, m->previous_epoch);
@@ -204,16 +209,14 @@ void consumer_set_decode(struct wire_reader *r, struct partition_set *set)
     partition_set_sort(set);
 }
 
-static struct consumer_names get_names(struct wire_reader *r)
+void consumer_names_decode(struct wire_reader *r, struct consumer_names *names)
 {
-    struct consumer_names names = {0};
     struct wire_item item = {NAME_WIRE_MIN, sizeof(struct slice)};
     int32_t count = 0;
     struct slice *items = wire_get_array(r, true, false, item, &count);
     for (int32_t i = 0; i < count; i++)
         items[i] = wire_get_string(r, true, false);
-    consumer_names_set(&names, items, r->err == 0 ? count : 0);
-    return names;
+    consumer_names_set(names, items, r->err == 0 ? count : 0);
 }
 
 static void get_classic(struct wire_reader *r, struct consumer_member *m)
@@ -255,7 +258,7 @@ static void get_member(struct wire_reader *r, struct group_consumer *g, int64_t 
     group_slice_set(&m->client_host, wire_get_string(r, true, false));
     m->assignor = group_slice_copy(wire_get_string(r, true, true));
     group_slice_set(&m->regex, wire_get_string(r, true, false));
-    m->topics = get_names(r);
+    consumer_names_decode(r, &m->topics);
     m->rebalance_timeout_ms = wire_get_i32(r);
     m->epoch = wire_get_i32(r);
     m->previous_epoch = wire_get_i32(r);

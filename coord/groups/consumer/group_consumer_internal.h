@@ -53,6 +53,8 @@ struct wire_reader;
 struct wire_writer;
 void consumer_set_encode(struct wire_writer *w, const struct partition_set *set);
 void consumer_set_decode(struct wire_reader *r, struct partition_set *set);
+void consumer_names_encode(struct wire_writer *w, const struct consumer_names *names);
+void consumer_names_decode(struct wire_reader *r, struct consumer_names *names);
 
 /* --- Assignment (group_consumer_assign.c) --- */
 

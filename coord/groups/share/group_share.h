@@ -36,14 +36,14 @@ struct group_share {
     int32_t assignment_epoch;
     uint64_t topics_hash; /* of the share-partitions that members want, when the epoch began */
     VEC(struct group_share_member) members; /* sorted by id */
+    struct consumer_names awaited; /* wanted topics that had share-partitions, or did not exist */
 
     /* not durable */
-    int32_t session_ms;            /* as it was at the last event */
-    int64_t seen_index;            /* of the image that topics_hash was last compared with */
-    bool lacks;                    /* that image lacks share-partitions that members want */
-    struct consumer_names awaited; /* wanted topics that had share-partitions, or did not exist */
-    int64_t ask_after_ms;          /* earliest time to ask for them again */
-    int64_t assign_after_ms;       /* earliest time of the next assignment */
+    int32_t session_ms;      /* as it was at the last event */
+    int64_t seen_index;      /* of the image that topics_hash was last compared with */
+    bool lacks;              /* that image lacks share-partitions that members want */
+    int64_t ask_after_ms;    /* earliest time to ask for them again */
+    int64_t assign_after_ms; /* earliest time of the next assignment */
 };
 
 struct group_share_event {

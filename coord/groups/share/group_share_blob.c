@@ -2,6 +2,8 @@
  * The durable state of a share group, in Kafka's flexible encoding:
  *
  *   [version 3] [time] [epoch] [assignment epoch] [topics hash] [members] [tags]
+ *
+ * Tag 0 has the awaited topics. Older versions skip it.
  */
 #include <errno.h>
 
@@ -10,6 +12,7 @@
 #include "proto/wire.h"
 
 #define MEMBER_WIRE_MIN 16
+#define TAG_AWAITED     0
 
 static void member_encode(struct wire_writer *w, const struct group_share_member *m)
 {
@@ -17,9 +20,7 @@ static void member_encode(struct wire_writer *w, const struct group_share_member
     wire_put_string(w, true, true, m->rack);
     wire_put_string(w, true, false, m->client_id);
     wire_put_string(w, true, false, m->client_host);
-    wire_put_count(w, true, false, m->topics.count);
-    FOR_EACH (name, m->topics.items, m->topics.count)
-        wire_put_string(w, true, false, *name);
+    consumer_names_encode(w, &m->topics);
     wire_put_i32(w, m->epoch);
     wire_put_i32(w, m->previous_epoch);
     consumer_set_encode(w, &m->assigned);
@@ -39,27 +40,40 @@ void group_share_encode(const struct group_share *g, int64_t time_ms, struct buf
     wire_put_count(&w, true, false, (int32_t)g->members.count);
     FOR_EACH (m, g->members.items, g->members.count)
         member_encode(&w, m);
-    wire_put_uvarint(&w, 0);
+    wire_put_uvarint(&w, g->awaited.count > 0);
+    if (g->awaited.count > 0) {
+        size_t begin = wire_tag_begin(&w, TAG_AWAITED);
+        consumer_names_encode(&w, &g->awaited);
+        wire_tag_end(&w, begin);
+    }
     wire_writer_deinit(&w);
 }
 
 static void member_decode(struct wire_reader *r, struct group_share_member *m)
 {
-    int32_t count = 0;
     m->id = group_slice_copy(wire_get_string(r, true, false));
     m->rack = group_slice_copy(wire_get_string(r, true, true));
     m->client_id = group_slice_copy(wire_get_string(r, true, false));
     m->client_host = group_slice_copy(wire_get_string(r, true, false));
-    struct wire_item item = {1, sizeof(struct slice)};
-    struct slice *names = wire_get_array(r, true, false, item, &count);
-    for (int32_t i = 0; i < count; i++)
-        names[i] = wire_get_string(r, true, false);
-    consumer_names_set(&m->topics, names, r->err == 0 ? count : 0);
+    consumer_names_decode(r, &m->topics);
     m->epoch = wire_get_i32(r);
     m->previous_epoch = wire_get_i32(r);
     consumer_set_decode(r, &m->assigned);
     consumer_set_decode(r, &m->target);
     wire_skip_tags(r);
+}
+
+static void tags_decode(struct wire_reader *r, struct group_share *g)
+{
+    uint32_t count = wire_get_tag_count(r);
+    for (uint32_t i = 0; i < count && r->err == 0; i++) {
+        struct wire_tag tag = wire_tag_open(r);
+        if (tag.id == TAG_AWAITED)
+            consumer_names_decode(r, &g->awaited);
+        else
+            wire_tag_skip(r);
+        wire_tag_close(r, tag);
+    }
 }
 
 int group_share_decode(struct group_share *g, struct slice blob, int64_t now_ms, int64_t *time_ms)
@@ -81,7 +95,7 @@ int group_share_decode(struct group_share *g, struct slice blob, int64_t now_ms,
         good = i == 0 || slice_compare(g->members.items[i - 1].id, m.id) < 0;
         vec_push(&g->members, m);
     }
-    wire_skip_tags(&r);
+    tags_decode(&r, g);
     arena_deinit(&arena);
     good = good && g->epoch > 0 && g->assignment_epoch > 0;
     return good && r.err == 0 && wire_remaining(&r) == 0 ? 0 : -EBADMSG;
