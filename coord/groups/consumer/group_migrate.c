@@ -49,6 +49,7 @@ static int member_upgrade(struct group_consumer *g, const struct group_classic *
         group_slice_set(&m->client_id, from->client_id);
         group_slice_set(&m->client_host, from->client_host);
         m->rebalance_timeout_ms = from->rebalance_timeout_ms;
+        m->connected_us = from->connected_us;
         m->epoch = m->previous_epoch = classic->generation;
         consumer_names_set(&m->topics, sub.topics, sub.topics_count);
         consumer_classic_set(m, from->session_timeout_ms, from->protocols, from->protocols_count);
@@ -109,6 +110,7 @@ static void member_downgrade(struct group_classic *classic, const struct consume
     m->is_new = false;
     m->synced = true;
     m->deadline_ms = from->session_deadline_ms;
+    m->connected_us = from->connected_us;
     group_member_add(classic, m);
 }
 

@@ -118,3 +118,28 @@ def test_commit_from_before_the_group_was_away_does_not_lower_the_offset(cluster
         member = members[back(members)[0]]
         assert member.commit(old, 20) == NOT_AVAILABLE
     assert member.committed() == 30
+
+
+@pytest.mark.parametrize("ends_as", ["consumer", "classic"])
+def test_commit_from_before_a_change_of_protocol_does_not_lower_the_offset(cluster, ends_as):
+    topic = cluster.create_topic("t")
+    node = cluster.coordinator("g")
+    subscription = b"\0\0" b"\0\0\0\1" b"\0\1t" b"\xff\xff\xff\xff"  # version, topics, no data
+    other = consumer_groups.Member(lambda: cluster.connect(node), "g", "other", [topic])
+
+    def commit(conn, offset, generation):
+        return groups.offset_commit(conn, "g", topic, offset, generation, me.member, version=8)
+
+    with cluster.connect(node) as old:
+        until(lambda: groups.describe_group(old, "g").error not in MOVED)
+    with cluster.connect(node) as old:
+        me = groups.join_fully(old, "g", protocols=(("range", subscription),))
+        assert groups.sync_group(old, "g", me.generation, me.member).error == 0
+        with cluster.connect(node) as new:
+            assert commit(new, 30, me.generation) == 0
+        assert other.join().error == 0
+        generation = me.generation
+        if ends_as == "classic":
+            generation = other.epoch + 1
+            assert other.beat(epoch=-1).error == 0
+        assert commit(old, 20, generation) == NOT_AVAILABLE
