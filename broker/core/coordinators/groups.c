@@ -2,8 +2,8 @@
  * How groups live on a node: slots, loading, timers and writes.
  *
  * The timer runs on the first network thread for clients, and looks only at slots where something
- * is due. While the process was paused or the lease was lost, heartbeats could not arrive. So no
- * member is removed for that time.
+ * is due. While the process was paused, the lease was lost or a slot was not settled, heartbeats
+ * could not arrive. So no member is removed for that time.
  */
 #include "broker/core/coordinators/groups_internal.h"
 
@@ -78,7 +78,7 @@ static void slot_follow(struct groups *gs, struct group_slot *slot, const struct
     slot->epoch = now->epoch;
     slot->ours = now->node_id == gs->parts.self->id && !atomic_load(&gs->stopped);
     slot->moved_index = img->index;
-    slot->moved_us = clock_monotonic_us();
+    slot->known_since_us = clock_monotonic_us();
     slot->settled = false;
 }
 
@@ -250,33 +250,38 @@ static enum error_code write_error(enum error_code err)
     return err == ERR_NONE || err == ERR_NOT_COORDINATOR ? err : ERR_COORDINATOR_NOT_AVAILABLE;
 }
 
-/* If the write failed, the group is removed from memory and read again when it is needed. A group
- * that is not a classic one may have made further decisions, which depend on the lost one. Waiting
- * requests get an error, and the clients repeat them. */
-static void consumer_persisted(struct groups *gs, struct group_slot *slot, struct slice id,
-                               struct hosted_group *g, const struct group_write *w)
-    HOLDS(slot->lock)
+/* Goes back to what the database has, after a failed write. Waiting requests get an error, and the
+ * clients repeat them. The group is read at once, so that the sessions of its stored members run.
+ * If the write is applied after all, the next one replaces it. */
+static void reload(struct groups *gs, struct group_slot *slot, struct slice id,
+                   struct hosted_group *g, enum error_code err) HOLDS(slot->lock)
 {
     struct group_outcome *o = group_outcome_new();
-    if (w->err != ERR_NONE)
-        group_abandon(g, write_error(w->err), &o->fx);
-    else if (g->kind != NULL)
-        group_kind_persisted(gs, slot, id, g, w->number);
-    else
-        group_consumer_persisted(g->consumer, w->number, &o->fx);
+    group_abandon(g, err, &o->fx);
     group_outcome_apply(gs, slot, id, g, o);
-    if (w->err == ERR_NONE)
-        group_slot_due(gs, slot, g);
-    else
-        group_free(map_remove(&slot->groups, id));
+    group_free(map_remove(&slot->groups, id));
+    slot->known_since_us = clock_monotonic_us();
+    (void)!group_slot_find(gs, slot, id, false, &g);
 }
 
-static void classic_persisted(struct groups *gs, struct group_slot *slot, struct slice id,
-                              struct hosted_group *g, const struct group_write *w) HOLDS(slot->lock)
+/* A classic group with members survives a failed write, by a rebalance. Other groups may have made
+ * further decisions that depend on the lost one, or would not write again. */
+static void write_ended(struct groups *gs, struct group_slot *slot, struct slice id,
+                        struct hosted_group *g, const struct group_write *w) HOLDS(slot->lock)
 {
+    enum error_code err = write_error(w->err);
+    bool survives = g->kind == NULL && g->consumer == NULL && (g->gone || !group_is_empty(g));
+    if (err != ERR_NONE && !survives) {
+        reload(gs, slot, id, g, err);
+        return;
+    }
     struct group_outcome *o = group_outcome_new();
-    group_classic_persisted(&g->classic, w->number, write_error(w->err), clock_monotonic_ms(),
-                            &o->fx);
+    if (g->kind != NULL)
+        group_kind_persisted(gs, slot, id, g, w->number);
+    else if (g->consumer != NULL)
+        group_consumer_persisted(g->consumer, w->number, &o->fx);
+    else
+        group_classic_persisted(&g->classic, w->number, err, clock_monotonic_ms(), &o->fx);
     group_outcome_apply(gs, slot, id, g, o);
     group_slot_due(gs, slot, g);
 }
@@ -294,12 +299,8 @@ static void write_arrived(struct inbox_message *message)
     struct hosted_group *g = slot->epoch == w->slot_epoch ? map_find(&slot->groups, id) : NULL;
     /* A group that was read again starts to number its writes anew, so an older number means
      * nothing. */
-    if (g != NULL && g->life != w->life)
-        g = NULL;
-    if (g != NULL && (g->consumer != NULL || g->kind != NULL))
-        consumer_persisted(gs, slot, id, g, w);
-    else if (g != NULL)
-        classic_persisted(gs, slot, id, g, w);
+    if (g != NULL && g->life == w->life)
+        write_ended(gs, slot, id, g, w);
     mutex_unlock(&slot->lock);
     buffer_deinit(&w->id);
     free(w);
@@ -456,7 +457,7 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     int64_t due_ms = groups_expire(gs, now_ms);
     FOR_EACH (slot, gs->slots, COORDINATOR_SLOTS) {
         mutex_lock(&slot->lock);
-        if (revive)
+        if (revive || (!slot->settled && slot->due_ms <= now_ms))
             slot_revive(slot, now_ms);
         if (slot->due_ms <= now_ms)
             slot_tick(gs, slot, now_ms);
@@ -508,7 +509,11 @@ static void settle(struct groups *gs, const struct image *img)
     int64_t heard = MIN(takeover_heard(gs->takeover, img), img->index);
     FOR_EACH (slot, gs->slots, COORDINATOR_SLOTS) {
         mutex_lock(&slot->lock);
-        slot->settled = slot->settled || (slot->ours && slot->moved_index <= heard);
+        if (!slot->settled && slot->ours && slot->moved_index <= heard) {
+            slot->settled = true;
+            slot_revive(slot, clock_monotonic_ms());
+            arm(gs, slot->due_ms);
+        }
         mutex_unlock(&slot->lock);
     }
 }

@@ -39,14 +39,14 @@ struct group_slot {
     int32_t number;
     int32_t epoch; /* the slot's epoch as known here, -1 at first */
     bool ours;
-    int64_t moved_index;   /* index of the image in which the slot moved here */
-    int64_t moved_us;      /* clock_monotonic_us() when this node learned of it */
-    bool settled;          /* all other brokers know it, so this node may answer */
-    bool loaded;           /* the database's groups with members are in memory */
-    struct map groups;     /* id -> struct hosted_group */
-    uint64_t lives;        /* how many groups were ever added */
-    struct map committing; /* id -> number of commits under way */
-    int64_t due_ms;        /* the next time something is due in the slot */
+    int64_t moved_index;    /* index of the image in which the slot moved here */
+    int64_t known_since_us; /* of the members' connections: since the move, or a failed write */
+    bool settled;           /* all other brokers know it, so this node may answer */
+    bool loaded;            /* the database's groups with members are in memory */
+    struct map groups;      /* id -> struct hosted_group */
+    uint64_t lives;         /* how many groups were ever added */
+    struct map committing;  /* id -> number of commits under way */
+    int64_t due_ms;         /* the next time something is due in the slot */
 };
 
 struct groups {

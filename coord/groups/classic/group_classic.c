@@ -394,6 +394,10 @@ void group_classic_revive(struct group_classic *g, int64_t now_ms)
 {
     GROUP_MEMBERS(m, g)
     m->deadline_ms = MAX(m->deadline_ms, now_ms + m->session_timeout_ms);
+    int64_t end_ms = now_ms + rebalance_timeout_ms(g);
+    g->sync_deadline_ms = MAX(g->sync_deadline_ms, end_ms);
+    if (g->state == GROUP_PREPARING_REBALANCE && !g->initial)
+        g->join_deadline_ms = MAX(g->join_deadline_ms, end_ms);
 }
 
 bool group_classic_is_idle(const struct group_classic *g)

@@ -1,0 +1,157 @@
+"""Groups whose coordinator moves, or loses the quorum, at a bad moment."""
+import contextlib
+import time
+
+import pytest
+from commands import run_at
+from confluent_kafka import Consumer
+
+from messages import ask
+from millrace_cluster import until
+from model import MODEL
+from raw import consumer_groups, groups, wire
+
+UNKNOWN_MEMBER_ID, REBALANCE_IN_PROGRESS = 25, 27
+NAMES = [f"g{number}" for number in range(40)]
+
+
+@pytest.fixture
+def settings():
+    return {"group_initial_rebalance_delay_ms": "0"}
+
+
+def only_member(cluster, group, **timeouts):
+    with cluster.connect(cluster.coordinator(group)) as conn:
+        me = until(lambda: (m := groups.join_fully(conn, group, **timeouts)).error == 0 and m)
+        assert groups.sync_group(conn, group, me.generation, me.member).error == 0
+    return me
+
+
+def heartbeat(cluster, node, group, me):
+    with contextlib.suppress(OSError, wire.Closed), cluster.connect(node) as conn:
+        return groups.heartbeat(conn, group, me.generation, me.member)
+    return None
+
+
+def groups_that_stay(cluster):
+    """Returns a node, and groups that it has again after the quorum was away."""
+    first = cluster.controller()
+    cluster.stop(first)
+    cluster.start(first)
+    time.sleep(5)
+    node = next(n for n in cluster.ids() if n not in (first, cluster.controller()))
+    return node, [group for group in NAMES if cluster.coordinator(group) == node]
+
+
+def test_a_group_that_has_just_become_classic_rebalances_at_its_next_coordinator(cluster):
+    topic = cluster.create_topic("t", 6)
+    old, new = (Consumer({"bootstrap.servers": cluster.bootstrap(), "group.id": "g",
+                          "group.protocol": protocol}) for protocol in ("classic", "consumer"))
+
+    def owned(*consumers):
+        for consumer in consumers:
+            consumer.poll(0.05)
+        return [len(consumer.assignment()) for consumer in consumers]
+
+    with contextlib.closing(old):
+        old.subscribe([topic])
+        until(lambda: owned(old) == [6])
+        with contextlib.closing(new):
+            new.subscribe([topic])
+            until(lambda: owned(old, new) == [3, 3])
+            node = cluster.coordinator("g")
+        until(lambda: "moves to the classic protocol" in cluster.log(node), pause_s=0.005)
+        cluster.stop(node)
+        until(lambda: owned(old) == [6], what="an owner for each partition")
+
+
+def test_a_queue_awaits_its_topic_also_at_its_next_coordinator(cluster):
+    member = {"group_id": "workers", "member_id": "m", "member_epoch": 0}
+
+    def beat(**more):
+        with (contextlib.suppress(OSError, wire.Closed),
+              cluster.connect(cluster.coordinator("workers")) as conn):
+            answer = ask(conn, "ShareGroupHeartbeat", 1, **member, **more)
+            return answer["error_code"] == 0 and answer
+        return None
+
+    member["member_epoch"] = until(lambda: beat(subscribed_topic_names=["jobs"]))["member_epoch"]
+    cluster.stop(cluster.coordinator("workers"))
+    cluster.create_on("jobs", cluster.live()[:1], min_insync_replicas="1")
+    cluster.write("jobs", [b"a job"] * 3)
+    until(lambda: (answer := beat()) and answer["assignment"], what="an assignment")
+    with cluster.connect(cluster.coordinator("workers")) as conn:
+        found = ask(conn, "DescribeShareGroupOffsets", 0,
+                    groups=[{"group_id": "workers", "topics": None}])
+    assert found["groups"][0]["topics"][0]["partitions"][0]["start_offset"] == 0
+
+
+def test_a_rebalance_does_not_time_out_while_the_quorum_is_away(cluster):
+    timeouts = {"session_ms": 10000, "rebalance_ms": 10000}
+    node, names = groups_that_stay(cluster)
+    members = {group: only_member(cluster, group, **timeouts) for group in names}
+    others = set(cluster.ids()) - {node}
+    with contextlib.ExitStack() as newcomers:
+        for group in names:
+            conn = newcomers.enter_context(cluster.connect(node))
+            name = groups.join_group(conn, group, "", **timeouts).member
+            conn.send(wire.JOIN_GROUP, 4, groups.join_body(group, name, 4, **timeouts))
+        time.sleep(0.1)
+        for other in others:
+            cluster.pause(other)
+        time.sleep(15)
+        for other in others:
+            cluster.resume(other)
+        time.sleep(5)
+        stayed = [group for group in names if cluster.coordinator(group) == node]
+        answers = {heartbeat(cluster, node, group, members[group]) for group in stayed}
+    assert answers == {REBALANCE_IN_PROGRESS}
+
+
+def test_no_session_ends_while_the_next_coordinator_waits_for_the_former_one(make_cluster):
+    cluster = make_cluster(3, broker_session_timeout_ms=18000, group_initial_rebalance_delay_ms=0)
+    cluster.create_topic("t", 3)
+    members = {group: only_member(cluster, group, session_ms=6000) for group in NAMES}
+    before = {group: cluster.coordinator(group) for group in NAMES}
+    controller = cluster.controller()
+    one, other = set(cluster.ids()) - {controller}
+    MODEL.links[one][other].is_cut = MODEL.links[other][one].is_cut = True
+    for _ in range(25):
+        with cluster.connect(controller) as conn:
+            nodes = {group: groups.find_coordinator(conn, group).node for group in NAMES}
+        for group, me in members.items():
+            assert heartbeat(cluster, nodes[group], group, me) != UNKNOWN_MEMBER_ID
+        time.sleep(2)
+    assert any({before[group], nodes[group]} == {one, other} for group in NAMES)
+
+
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_a_member_whose_leaving_was_not_stored_goes_with_its_session(cluster, protocol):
+    topic = cluster.create_topic("t", 1)
+    node, names = groups_that_stay(cluster)
+    leavings = []
+    for group in names:
+        if protocol == "consumer":
+            member = consumer_groups.Member(lambda: cluster.connect(node), group, "m", [topic])
+            until(lambda m=member: m.join().error == 0)
+            leavings.append(lambda conn, g=group: conn.send(
+                wire.CONSUMER_GROUP_HEARTBEAT, 1, consumer_groups.heartbeat_body(g, "m", -1)))
+        else:
+            name = only_member(cluster, group, session_ms=45000).member
+            leavings.append(lambda conn, g=group, n=name: groups.leave_group(conn, g, n))
+    others = set(cluster.ids()) - {node}
+    with contextlib.ExitStack() as opened:
+        conns = [opened.enter_context(cluster.connect(node)) for _ in names]
+        for other in others:
+            cluster.kill(other)
+        for conn, leave in zip(conns, leavings, strict=True):
+            leave(conn)
+        until(lambda: "could not write a group's state" in cluster.log(node))
+    time.sleep(1)
+    for other in others:
+        cluster.start_only(other)
+    time.sleep(120)  # a session, and the time for which a group without members is kept
+    stayed = next(group for group in names if cluster.coordinator(group) == node)
+    done = run_at(cluster.bootstrap(), "group", "reset", stayed, "--topic", topic,
+                  "--to", "earliest", "--yes")
+    assert done.returncode == 0, done.stderr
