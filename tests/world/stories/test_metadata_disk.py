@@ -21,6 +21,7 @@ def test_a_voter_that_stores_nothing_is_named_and_not_relied_on(playing, layout)
 
         for victim, other in (1, 2), (2, 3), (3, 1):
             with play.harms.doing("hang", play.cluster.nodes[victim]):
+                assert run("topic", "create", f"shows-the-hang-{victim}").status == 0
                 time.sleep(6)
                 assert run("cluster", "restart-check", other).status == 1
                 assert run("cluster", "restart-check", victim).status == 0
