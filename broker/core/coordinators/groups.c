@@ -78,7 +78,6 @@ static void slot_follow(struct groups *gs, struct group_slot *slot, const struct
     slot->epoch = now->epoch;
     slot->ours = now->node_id == gs->parts.self->id && !atomic_load(&gs->stopped);
     slot->moved_index = img->index;
-    slot->known_since_us = clock_monotonic_us();
     slot->settled = false;
 }
 
@@ -147,6 +146,18 @@ enum error_code group_charge(struct group_slot *slot, struct slice id, struct ho
     return ERR_COORDINATOR_NOT_AVAILABLE; /* the client tries again */
 }
 
+static void host(struct groups *gs, struct group_slot *slot, struct slice id,
+                 struct hosted_group *g) HOLDS(slot->lock)
+{
+    g->life = ++slot->lives;
+    g->id_size = id.size;
+    g->read_us = group_is_empty(g) ? 0 : clock_monotonic_us();
+    /* It is not known yet whose group this is. */
+    charge_force(&g->charge, (struct payer){gs->parts.memory, SLICE("")}, bytes_of(g));
+    map_put(&slot->groups, id, g);
+    group_slot_due(gs, slot, g);
+}
+
 enum error_code group_slot_find(struct groups *gs, struct group_slot *slot, struct slice id,
                                 bool make, struct hosted_group **g)
 {
@@ -161,14 +172,8 @@ enum error_code group_slot_find(struct groups *gs, struct group_slot *slot, stru
         return err;
     if (*g == NULL && make)
         *g = group_new(gs);
-    if (*g != NULL) {
-        (*g)->life = ++slot->lives;
-        (*g)->id_size = id.size;
-        /* It is not known yet whose group this is. */
-        charge_force(&(*g)->charge, (struct payer){gs->parts.memory, SLICE("")}, bytes_of(*g));
-        map_put(&slot->groups, id, *g);
-        group_slot_due(gs, slot, *g);
-    }
+    if (*g != NULL)
+        host(gs, slot, id, *g);
     return ERR_NONE;
 }
 
@@ -179,7 +184,12 @@ enum error_code group_slot_peek(struct groups *gs, struct group_slot *slot, stru
     *owned = *g == NULL;
     if (*g != NULL && (*g)->gone)
         *g = NULL;
-    return *owned ? load(gs, id, g) : ERR_NONE;
+    enum error_code err = *owned ? load(gs, id, g) : ERR_NONE;
+    if (*owned && *g != NULL && !group_is_empty(*g)) {
+        *owned = false;
+        host(gs, slot, id, *g);
+    }
+    return err;
 }
 
 enum error_code group_has_offsets(struct groups *gs, struct slice id, bool *has)
@@ -250,40 +260,27 @@ static enum error_code write_error(enum error_code err)
     return err == ERR_NONE || err == ERR_NOT_COORDINATOR ? err : ERR_COORDINATOR_NOT_AVAILABLE;
 }
 
-/* Goes back to what the database has, after a failed write. Waiting requests get an error, and the
- * clients repeat them. The group is read at once, so that the sessions of its stored members run.
- * If the write is applied after all, the next one replaces it. */
-static void reload(struct groups *gs, struct group_slot *slot, struct slice id,
-                   struct hosted_group *g, enum error_code err) HOLDS(slot->lock)
-{
-    struct group_outcome *o = group_outcome_new();
-    group_abandon(g, err, &o->fx);
-    group_outcome_apply(gs, slot, id, g, o);
-    group_free(map_remove(&slot->groups, id));
-    slot->known_since_us = clock_monotonic_us();
-    (void)!group_slot_find(gs, slot, id, false, &g);
-}
-
-/* A classic group with members survives a failed write, by a rebalance. Other groups may have made
- * further decisions that depend on the lost one, or would not write again. */
+/* A classic group survives a failed write. Any other may have made further decisions that depend
+ * on the lost one, so it is read again when it is needed. The clients repeat their requests. */
 static void write_ended(struct groups *gs, struct group_slot *slot, struct slice id,
                         struct hosted_group *g, const struct group_write *w) HOLDS(slot->lock)
 {
     enum error_code err = write_error(w->err);
-    bool survives = g->kind == NULL && g->consumer == NULL && (g->gone || !group_is_empty(g));
-    if (err != ERR_NONE && !survives) {
-        reload(gs, slot, id, g, err);
-        return;
-    }
+    bool is_lost = err != ERR_NONE && (g->kind != NULL || g->consumer != NULL);
     struct group_outcome *o = group_outcome_new();
-    if (g->kind != NULL)
+    if (is_lost)
+        group_abandon(g, err, &o->fx);
+    else if (g->kind != NULL)
         group_kind_persisted(gs, slot, id, g, w->number);
     else if (g->consumer != NULL)
         group_consumer_persisted(g->consumer, w->number, &o->fx);
     else
         group_classic_persisted(&g->classic, w->number, err, clock_monotonic_ms(), &o->fx);
     group_outcome_apply(gs, slot, id, g, o);
-    group_slot_due(gs, slot, g);
+    if (is_lost)
+        group_free(map_remove(&slot->groups, id));
+    else
+        group_slot_due(gs, slot, g);
 }
 
 static void write_arrived(struct inbox_message *message)

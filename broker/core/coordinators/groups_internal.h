@@ -23,6 +23,7 @@ struct hosted_group {
     struct group_classic classic;    /* empty while `consumer` or `kind` is set */
     int64_t due_ms;                  /* the next time something is due, or GROUP_NEVER */
     int64_t since_ms;                /* self_stamp_ms() when it was last written */
+    int64_t read_us;                 /* clock_monotonic_us() when it was read with members, or 0 */
     uint64_t life; /* unique in the slot, even if an id is used again; see group_slot.lives */
     bool gone;     /* its deletion is being written */
     struct charge charge; /* the client that made the group grow last pays for all of it */
@@ -39,14 +40,13 @@ struct group_slot {
     int32_t number;
     int32_t epoch; /* the slot's epoch as known here, -1 at first */
     bool ours;
-    int64_t moved_index;    /* index of the image in which the slot moved here */
-    int64_t known_since_us; /* of the members' connections: since the move, or a failed write */
-    bool settled;           /* all other brokers know it, so this node may answer */
-    bool loaded;            /* the database's groups with members are in memory */
-    struct map groups;      /* id -> struct hosted_group */
-    uint64_t lives;         /* how many groups were ever added */
-    struct map committing;  /* id -> number of commits under way */
-    int64_t due_ms;         /* the next time something is due in the slot */
+    int64_t moved_index;   /* index of the image in which the slot moved here */
+    bool settled;          /* all other brokers know it, so this node may answer */
+    bool loaded;           /* the database's groups with members are in memory */
+    struct map groups;     /* id -> struct hosted_group */
+    uint64_t lives;        /* how many groups were ever added */
+    struct map committing; /* id -> number of commits under way */
+    int64_t due_ms;        /* the next time something is due in the slot */
 };
 
 struct groups {
@@ -98,8 +98,9 @@ enum error_code group_slot_check(struct groups *gs, struct group_slot *slot)
  * group with `make`. A deleted group counts as none, whatever the database still has. */
 enum error_code group_slot_find(struct groups *gs, struct group_slot *slot, struct slice id,
                                 bool make, struct hosted_group **g) HOLDS(slot->lock) MUST_CHECK;
-/* Does the same, but does not keep the group in memory. If *owned is set, the caller frees *g with
- * group_free(). */
+/* Does the same, but keeps the group in memory only if it has members. A failed write can leave
+ * such a group behind, and their sessions have to run. The search for expired offsets comes by
+ * all of them. If *owned is set, the caller frees *g with group_free(). */
 enum error_code group_slot_peek(struct groups *gs, struct group_slot *slot, struct slice id,
                                 struct hosted_group **g, bool *owned) HOLDS(slot->lock) MUST_CHECK;
 void group_free(struct hosted_group *g);

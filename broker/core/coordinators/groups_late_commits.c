@@ -6,8 +6,8 @@
  * A commit counts as late if it lowers an offset and its connection is older than
  *
  *   - the connection of the member's last commit here, or
- *   - the slot's move to this node: the member may have committed elsewhere in between. A
- *     failed write counts like a move, because the group is then read again.
+ *   - the group in this node's memory, after a move or a failed write: the member may have
+ *     committed on a newer one before.
  *
  * The client may also be alive and go back on purpose. So the caller closes the connection, and the
  * client's next try is accepted.
@@ -54,7 +54,7 @@ bool group_commit_is_late(struct groups *gs, struct group_slot *slot, struct sli
     int64_t *last_us = g != NULL ? last_connection(g, member_id) : NULL;
     if (last_us == NULL)
         return false;
-    if (connected_us < MAX(*last_us, slot->known_since_us) && lowers_an_offset(gs, c))
+    if (connected_us < MAX(*last_us, g->read_us) && lowers_an_offset(gs, c))
         return true;
     *last_us = MAX(*last_us, connected_us);
     return false;

@@ -17,7 +17,7 @@ NAMES = [f"g{number}" for number in range(40)]
 
 @pytest.fixture
 def settings():
-    return {"group_initial_rebalance_delay_ms": "0"}
+    return {"group_initial_rebalance_delay_ms": "0", "offsets_retention_check_interval_ms": 60000}
 
 
 def only_member(cluster, group, **timeouts):
@@ -150,7 +150,7 @@ def test_a_member_whose_leaving_was_not_stored_goes_with_its_session(cluster, pr
     time.sleep(1)
     for other in others:
         cluster.start_only(other)
-    time.sleep(120)  # a session, and the time for which a group without members is kept
+    time.sleep(200)  # a group without members leaves the memory; a search; a session
     stayed = next(group for group in names if cluster.coordinator(group) == node)
     done = run_at(cluster.bootstrap(), "group", "reset", stayed, "--topic", topic,
                   "--to", "earliest", "--yes")
