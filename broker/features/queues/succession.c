@@ -77,6 +77,7 @@ static void answered(void *arg, int32_t node_id, int err, const void *response)
     struct round *r = arg;
     const struct list_leaving_shares_response *in = response;
     struct report *h = report_get(r->succession, node_id);
+    struct report before = *h;
     vec_clear(&h->leaving);
     if (err == 0) {
         h->heard = in->image_index;
@@ -88,7 +89,8 @@ static void answered(void *arg, int32_t node_id, int err, const void *response)
     } else {
         h->heard = atomic_load(&r->succession->queues->parts.self->common_index);
     }
-    (void)claim_free_queues(r);
+    if (h->heard > before.heard || h->leaving.count < before.leaving.count)
+        (void)claim_free_queues(r);
 }
 
 static void round_done(void *arg)
