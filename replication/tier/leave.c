@@ -3,22 +3,51 @@
  * no disk deletes anything. The switch begins a leader epoch, in which followers report where their
  * disks begin.
  *
- * 1. What local.retention.* or compaction has taken from a disk is deleted, unless it is held.
+ * 1. What local.retention.* or compaction has taken from a disk is deleted, unless it is held. A
+ *    disk's start does not prove that, because a new replica leaves out what the store has. So a
+ *    record that another disk still has goes only if the leader's segments are due that far.
  * 2. A follower that has left out more copies the log anew, if the leader has all of it.
  * 3. When each replica has what the head names, the head is emptied.
  */
 #include <errno.h>
 
 #include "proto/base/logging.h"
+#include "replication/log/log_parts.h"
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/job_internal.h"
+
+/* Returns -1 for a follower that has not reported it yet. */
+static int64_t disk_start(const struct partition *p, const struct follower *f)
+{
+    return f->node_id == p->node_id ? log_start_offset(p->log) : f->log_start_offset;
+}
+
+/* No disk has a record below this offset. */
+static int64_t lowest_start(const struct partition *p)
+{
+    int64_t start = INT64_MAX;
+    FOR_EACH (f, p->followers, p->state.replicas_count)
+        start = MIN(start, disk_start(p, f));
+    return start;
+}
+
+/* How far local.retention.* would empty this disk now. It would roll an expired active segment. */
+static int64_t due_end(const struct partition *p, struct log_limits limits, struct age age)
+{
+    const struct segment *active = log_active_segment(p->log);
+    limits.ms = age.expires ? limits.ms : -1;
+    int64_t end = log_due_end(p->log, limits, age.ms);
+    bool all = limits.ms >= 0 && MAX(end, log_start_offset(p->log)) >= active->base_offset &&
+               (active->size == 0 || age.ms - segment_newest_ms(active) > limits.ms);
+    return all ? log_end_offset(p->log) : end;
+}
 
 /* The highest start of a disk that is not above `bound`. */
 static int64_t next_start(const struct partition *p, int64_t bound)
 {
     int64_t start = p->tier.start_offset;
     FOR_EACH (f, p->followers, p->state.replicas_count) {
-        int64_t own = f->node_id == p->node_id ? log_start_offset(p->log) : f->log_start_offset;
+        int64_t own = disk_start(p, f);
         start = own <= bound ? MAX(start, own) : start;
     }
     return start;
@@ -56,14 +85,16 @@ int leave_run(struct job *job)
     struct partition_tier next = job->head;
     int64_t kept_end = 0;
     int err = limits.ms >= 0 || limits.bytes >= 0 ? expire_first_kept(job, limits, &kept_end) : 0;
-    /* Segments end anywhere, so a disk may begin inside that object. */
-    int64_t bound = MIN(MAX(kept_end - 1, job->index.compaction.cleaned_offset), job->held_offset);
     bool commits = false;
     mutex_lock(&job->r->lock);
     struct partition *p = job_partition(job);
     if (p != NULL && partition_tier_is_leaving(p) && p->tier.version == job->head.version) {
         bool whole = log_start_offset(p->log) <= p->tier.start_offset;
-        next.start_offset = next_start(p, bound);
+        /* Segments end anywhere, so a disk may begin inside the first object that is kept. */
+        int64_t expired_end =
+            MIN(kept_end - 1, MAX(lowest_start(p), due_end(p, limits, job->options->age)));
+        int64_t bound = MAX(expired_end, job->index.compaction.cleaned_offset);
+        next.start_offset = next_start(p, MIN(bound, job->held_offset));
         if (next.start_offset >= next.end_offset || (whole && all_are_whole(p)))
             next.end_offset = -1;
         /* Any commit makes an idle leader look at its followers. */

@@ -1,0 +1,85 @@
+"""Tiered topics, when replicas are added or moved, and when disks or the store fail."""
+import time
+
+import pytest
+from commands import run_at
+from millrace_cluster import until
+from model import ROOT
+from raw import admin
+from tiers import Tier, tier_settings
+
+STORE = ROOT / "store"
+SETTINGS = tier_settings(STORE) | {"auto_balance": "false", "log_retention_check_interval_ms": 1000,
+                                   "remote_log_manager_task_interval_ms": 500}
+EARLIEST = -2
+
+
+def start(make_cluster, count, disks=1, **settings):
+    cluster = make_cluster(0, **SETTINGS | settings)
+    cluster.disks = disks
+    plain = cluster.settings_of
+    cluster.settings_of = lambda n: plain(n) | {"metadata.log.dir": cluster.data(n, disks - 1)}
+    cluster.up(count)
+    return cluster, Tier(cluster, STORE)
+
+
+def millrace(cluster, *words):
+    done = run_at(cluster.bootstrap(), *words)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stdout
+
+
+def reassign(cluster, topic, replicas):
+    with cluster.connect(1) as conn:
+        assert not admin.reassign(conn, topic, {0: replicas})
+
+
+def elect(cluster, topic, replicas):
+    reassign(cluster, topic, replicas)
+    until(lambda: run_at(cluster.bootstrap(), "leader", "elect", topic) and
+          cluster.leader(topic) == replicas[0], what="the election")
+
+
+def write_for(tier, topic, seconds):
+    """Time has to pass here, while new records keep the active segment from expiring."""
+    for _ in range(seconds // 10):
+        tier.fill(topic, 5)
+        time.sleep(10)
+
+
+def switch_off_beside_a_tail(make_cluster, leader):
+    """Node 3 has left out 100 records. They are past local.retention.ms, but their segment on the
+    other two disks is not."""
+    cluster, tier = start(make_cluster, 3)
+    topic = cluster.create_on("orders", [1, 2], remote_storage_enable="true", retention_ms="-1",
+                              local_retention_ms="60000")
+    tier.fill(topic, 100)
+    tier.await_uploaded(topic, 100)
+    write_for(tier, topic, 10)
+    reassign(cluster, topic, [1, 2, 3])
+    cluster.await_isr(topic, 3)
+    elect(cluster, topic, [leader, *{1, 2, 3} - {leader}])
+    write_for(tier, topic, 90)
+    assert tier.disk_starts(topic)[:2] == [0, 0] and tier.disk_starts(topic)[2] >= 100
+    millrace(cluster, "config", "set", "topic", topic, "remote.storage.enable=false",
+             "remote.log.delete.on.disable=true")
+    write_for(tier, topic, 60)
+    return cluster, tier, topic
+
+
+@pytest.mark.parametrize("leader", [1, 3])
+def test_switching_off_keeps_the_records_that_a_new_replica_has_left_out(make_cluster, leader):
+    cluster, tier, topic = switch_off_beside_a_tail(make_cluster, leader)
+    assert tier.offset(topic, EARLIEST).offset == 0
+    elect(cluster, topic, [1, 2, 3])
+    until(lambda: not tier.keys(topic), 60, "an empty store")
+    assert tier.disk_starts(topic) == [0, 0, 0] and tier.offset(topic, EARLIEST).offset == 0
+
+
+def test_switching_off_gives_up_what_the_leader_lacks_once_its_segment_is_due(make_cluster):
+    cluster, tier, topic = switch_off_beside_a_tail(make_cluster, 3)
+    assert tier.keys(topic)
+    leader_start = tier.disk_starts(topic)[2]
+    millrace(cluster, "config", "set", "topic", topic, "local.retention.ms=1")
+    until(lambda: not tier.keys(topic), 40, "an empty store")
+    assert tier.offset(topic, EARLIEST).offset == leader_start
