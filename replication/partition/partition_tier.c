@@ -200,15 +200,22 @@ static int64_t tail_offset(const struct partition *p)
     return MIN(p->tier.end_offset, MAX(seen_end, log_start_offset(p->log)));
 }
 
+/* No replica may rely on a first copy, so followers copy the whole log then. If this leader lacks a
+ * part of it, they wait until it has ended the first copy (../tier/first_copy.c). */
+static bool serves_whole_log(const struct partition *p)
+{
+    return !partition_tier_has_records(p) ||
+           (partition_tier_is_first_copy(p) && log_start_offset(p->log) <= p->tier.start_offset);
+}
+
 bool tier_sends_to_tail(const struct partition *p, const struct follower_fetch *fetch)
 {
     int32_t epoch;
     int64_t end_offset;
-    if (!partition_tier_has_records(p) || fetch->fetch_offset >= tail_offset(p))
+    if (serves_whole_log(p) || fetch->fetch_offset >= tail_offset(p))
         return false;
     log_epoch_end(p->log, fetch->last_fetched_epoch, &epoch, &end_offset);
-    return fetch->fetch_offset < log_start_offset(p->log) ||
-           (epoch < 0 && !partition_tier_is_first_copy(p)); /* also an empty log */
+    return fetch->fetch_offset < log_start_offset(p->log) || epoch < 0; /* also an empty log */
 }
 
 int64_t partition_tail(const struct partition *p, struct buffer *producers)

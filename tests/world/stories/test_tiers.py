@@ -5,8 +5,8 @@ import pytest
 from commands import run_at
 from millrace_cluster import until
 from model import ROOT
-from raw import admin
-from tiers import Tier, tier_settings
+from raw import admin, api
+from tiers import FIRST_PENDING, Tier, tier_settings
 
 STORE = ROOT / "store"
 SETTINGS = tier_settings(STORE) | {"auto_balance": "false", "log_retention_check_interval_ms": 1000,
@@ -83,3 +83,19 @@ def test_switching_off_gives_up_what_the_leader_lacks_once_its_segment_is_due(ma
     millrace(cluster, "config", "set", "topic", topic, "local.retention.ms=1")
     until(lambda: not tier.keys(topic), 40, "an empty store")
     assert tier.offset(topic, EARLIEST).offset == leader_start
+
+
+def test_a_new_replica_needs_no_store_during_the_first_copy_of_a_compacted_log(make_cluster):
+    cluster, tier = start(make_cluster, 3, remote_log_manager_copy_max_bytes_per_second=10000)
+    topic = cluster.create_on("orders", [1, 2], cleanup_policy="compact,delete")
+    for key in range(300):
+        cluster.write(topic, [bytes(1000)], keys=[b"%d" % key])
+    with cluster.connect(cluster.leader(topic)) as conn:
+        assert api.delete_records(conn, topic, 10)[1] == 0
+    millrace(cluster, "config", "set", "topic", topic, "remote.storage.enable=true")
+    until(lambda: tier.offset(topic, FIRST_PENDING).offset > 10, what="the first object")
+    with tier.store_gone():
+        reassign(cluster, topic, [1, 2, 3])
+        cluster.await_isr(topic, 3)
+        assert tier.offset(topic, FIRST_PENDING).offset < 300
+        assert tier.disk_starts(topic)[2] == 10
