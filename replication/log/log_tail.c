@@ -62,18 +62,32 @@ enum error_code log_tail_begin(struct log *log, int64_t offset, struct slice pro
     return err == 0 ? ERR_NONE : log_half_done(log, "rebuild producer state", err);
 }
 
-/* Snapshots are written without a sync, so an earlier power cut may have torn this one. */
-static void snapshot_renew(struct log *log, int64_t offset)
+static int snapshot_add(struct log *log, int64_t offset, struct slice producers)
 {
-    struct buffer bytes = {0};
     size_t i = 0;
-    log_tail_producers(log, offset, &bytes);
-    int err = snapshot_put(log, offset, buffer_slice(&bytes));
-    buffer_deinit(&bytes);
+    int err = snapshot_put(log, offset, producers);
     while (i < log->snapshots.count && log->snapshots.items[i] < offset)
         i++;
     if (err == 0 && (i == log->snapshots.count || log->snapshots.items[i] != offset))
         vec_insert(&log->snapshots, i, offset);
+    return err;
+}
+
+int log_tail_take_producers(struct log *log, struct slice producers, int64_t now_ms)
+{
+    CHECK(log_size_bytes(log) == 0);
+    log_active(log)->snapshot_crc = 0; /* it may be that of the snapshot which is replaced */
+    int err = snapshot_add(log, log_end_offset(log), producers);
+    return err != 0 ? err : log_rebuild_producers(log, INT64_MAX, now_ms);
+}
+
+/* Snapshots are written without a sync, so an earlier power cut may have torn this one. */
+static void snapshot_renew(struct log *log, int64_t offset)
+{
+    struct buffer bytes = {0};
+    log_tail_producers(log, offset, &bytes);
+    (void)snapshot_add(log, offset, buffer_slice(&bytes));
+    buffer_deinit(&bytes);
 }
 
 void log_tail_keep_producers(struct log *log, int64_t offset)

@@ -13,6 +13,7 @@
 #include "replication/log/log_owner.h"
 #include "replication/log/log_parts.h"
 #include "replication/log/log_purges.h"
+#include "replication/log/log_tail.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/replicas/folder_health.h"
 #include "replication/replicas/replica_view.h"
@@ -38,14 +39,16 @@ struct history {
 };
 
 struct move {
-    int dir;                /* constant */
-    struct partition *copy; /* mover's thread only */
-    struct buffer piece;    /* mover's thread only */
-    int64_t started_ms;     /* constant */
-    struct history history; /* constant: the replica's, before the copy began */
-    int64_t retry_ms;       /* mover's thread only: no new try before this time */
-    int64_t behind;         /* mover's thread only: bytes that it lacked at the last look */
-    int64_t size;           /* guarded by the replica's lock, like end_offset */
+    int dir;                 /* constant */
+    struct partition *copy;  /* mover's thread only */
+    struct buffer piece;     /* mover's thread only */
+    struct buffer producers; /* mover's thread only: a snapshot that comes with the piece */
+    int64_t producers_at;    /* mover's thread only: the copy's truncations when it got one */
+    int64_t started_ms;      /* constant */
+    struct history history;  /* constant: the replica's, before the copy began */
+    int64_t retry_ms;        /* mover's thread only: no new try before this time */
+    int64_t behind;          /* mover's thread only: bytes that it lacked at the last look */
+    int64_t size;            /* guarded by the replica's lock, like end_offset */
     int64_t end_offset;
 };
 
@@ -146,6 +149,7 @@ void move_free(struct move *move)
         return;
     partition_free(move->copy);
     buffer_deinit(&move->piece);
+    buffer_deinit(&move->producers);
     free(move);
 }
 
@@ -216,6 +220,7 @@ static struct move *move_begin(struct replica_entry *e, int dir,
     struct move *move = mem_zalloc(sizeof(*move));
     move->dir = dir;
     move->history = history;
+    move->producers_at = -1;
     move->started_ms = clock_monotonic_ms();
     move->copy = partition_new(COPIES_OWNER, e->base.topic, e->base.topic_id, e->base.index, config,
                                log, log_start_offset(log));
@@ -231,6 +236,26 @@ struct piece {
     struct partition_read read;
     struct partition_state state;
 };
+
+/* A copy that begins in the middle of the partition cannot learn the earlier producers from its
+ * batches. It forgets them again whenever it is emptied. */
+static bool lacks_producers(const struct move *move)
+{
+    const struct log *copy = move->copy->log;
+    return log_end_offset(copy) > 0 && log_size_bytes(copy) == 0 &&
+           move->producers_at != log_truncations(copy);
+}
+
+static int take_producers(struct move *move)
+{
+    struct log *copy = move->copy->log;
+    if (move->producers.size == 0)
+        return 0;
+    int err = log_tail_take_producers(copy, buffer_slice(&move->producers), clock_wall_ms());
+    if (err == 0)
+        move->producers_at = log_truncations(copy);
+    return err;
+}
 
 /* Fetches from the log, like a follower. Returns false if the replica is offline or removed. */
 static bool ask(struct replica_entry *e, struct move *move, struct piece *out) HOLDS(e->base.lock)
@@ -248,6 +273,9 @@ static bool ask(struct replica_entry *e, struct move *move, struct piece *out) H
     out->read.log_start_offset = log_start_offset(p->log);
     if (out->err == ERR_OFFSET_MOVED_TO_TIERED_STORAGE)
         out->err = ERR_OFFSET_OUT_OF_RANGE;
+    buffer_clear(&move->producers);
+    if (out->err == ERR_NONE && !out->read.diverging && lacks_producers(move))
+        log_tail_producers(p->log, log_end_offset(copy), &move->producers);
     return true;
 }
 
@@ -281,6 +309,8 @@ static int64_t take(struct move *move, const struct piece *piece, int err)
                              .diverging_epoch =
                                  piece->read.diverging ? piece->read.diverging_epoch : -1,
                              .diverging_end_offset = piece->read.diverging_end_offset};
+    if (err == 0 && code == ERR_NONE)
+        err = take_producers(move);
     if (err == 0 && code == ERR_NONE)
         code = partition_fetched(copy, &answer, clock_wall_ms(), &fx);
     if (err == 0 && code != ERR_NONE)

@@ -5,8 +5,10 @@ import pytest
 from commands import run_at
 from millrace_cluster import until
 from model import ROOT
-from raw import admin, api
+from raw import admin, api, records
 from tiers import FIRST_PENDING, Tier, tier_settings
+
+import txn
 
 STORE = ROOT / "store"
 SETTINGS = tier_settings(STORE) | {"auto_balance": "false", "log_retention_check_interval_ms": 1000,
@@ -99,3 +101,62 @@ def test_a_new_replica_needs_no_store_during_the_first_copy_of_a_compacted_log(m
         cluster.await_isr(topic, 3)
         assert tier.offset(topic, FIRST_PENDING).offset < 300
         assert tier.disk_starts(topic)[2] == 10
+
+
+def move_to_other_disk(cluster, topic):
+    to = cluster.data(1, int((cluster.data(1, 0) / f"{topic}-0").exists()))
+    with cluster.connect(1) as conn:
+        api.alter_replica_log_dirs(conn, str(to), topic)
+    until(lambda: "moved a replica" in cluster.log(1), what="the move")
+
+
+def crash(cluster):
+    cluster.kill(1)
+    cluster.start(1)
+
+
+@pytest.mark.parametrize("crashes", [False, True])
+def test_a_move_between_disks_keeps_the_producers_whose_batches_are_in_the_store(make_cluster,
+                                                                                 crashes):
+    cluster, tier = start(make_cluster, 1, disks=2)
+    topic = tier.create_topic("orders", replicas=1)
+    once = records.batch([b"once"], producer=(4711, 0, 0))
+
+    def send():
+        with cluster.connect(1) as conn:
+            answer = api.produce(conn, topic, once)
+        return answer if answer.error == 0 else None
+
+    assert until(send).base_offset == 0
+    tier.await_only_in_store(topic, 1)
+    move_to_other_disk(cluster, topic)
+    if crashes:
+        crash(cluster)
+    assert until(send).base_offset == 0
+
+
+@pytest.mark.parametrize("crashes", [False, True])
+def test_a_move_between_disks_keeps_open_and_aborted_transactions(make_cluster, crashes):
+    """The aborted transaction begins in the store. The open one keeps its marker on the disk."""
+    cluster, tier = start(make_cluster, 1, disks=2)
+    topic = tier.create_topic("orders", replicas=1, segment_bytes=str(1 << 20))
+    with txn.Raw(cluster, "aborted") as aborted, txn.Raw(cluster, "open") as unfinished:
+        aborted.add(topic)
+        unfinished.add(topic)
+        assert aborted.produce(topic, bytes(600_000)).error == 0
+        assert unfinished.produce(topic, bytes(600_000)).error == 0
+        assert aborted.produce(topic, b"aborted").error == 0
+        assert aborted.end(commit=False) == 0
+        cluster.write(topic, [b"plain"])
+        tier.await_only_in_store(topic, 1)
+        move_to_other_disk(cluster, topic)
+        if crashes:
+            crash(cluster)
+            unfinished.move()
+        until(lambda: txn.state_of(cluster, topic).end == 5, what="all records")
+        assert txn.state_of(cluster, topic).stable == 1
+        until(lambda: unfinished.end(commit=False) == 0, what="the abort")
+    until(lambda: txn.is_settled(cluster, topic), what="the marker")
+    assert txn.read_all(cluster, topic, 1)[0] == ["plain"]
+    tier.await_only_in_store(topic, 6)
+    assert txn.read_all(cluster, topic, 1)[0] == ["plain"]
