@@ -21,6 +21,7 @@
 #define TELL_MS          10000 /* between two log lines about failed loads */
 #define BLOCK_BYTES      (256 << 10)
 #define DISK_SHARE       10
+#define NAME_SIZE        24 /* of a file in the folder, with its slash */
 
 /* Compared as bytes, so it has no padding. */
 struct item_key {
@@ -33,9 +34,17 @@ struct item_key {
 
 enum item_state { ITEM_LOADING, ITEM_READY, ITEM_FAILED };
 
+/* It is constant, and stays until the cache is freed. */
+struct folder {
+    const struct fs *fs;
+    char dir[FS_PATH_MAX - NAME_SIZE], compacted_path[FS_PATH_MAX];
+    struct folder *former;
+};
+
 struct item {
     struct tier_piece piece;
-    struct tier_cache *cache; /* constant, like the next three */
+    struct tier_cache *cache; /* constant, like the next four */
+    const struct folder *folder;
     struct item_key key;
     struct tier_entry entry;
     int64_t number;   /* names its file */
@@ -58,7 +67,8 @@ struct load {
 };
 
 struct tier_cache {
-    struct tier_cache_parts parts; /* constant; owns `dir` */
+    struct tier_cache_parts parts; /* constant; `fs` and `dir` are not used */
+    struct folder *_Atomic folder; /* for new items */
     struct mutex lock;
     /* guarded by lock */
     struct map items; /* struct item_key -> struct item */
@@ -84,7 +94,7 @@ static int64_t file_bytes(const struct item *item)
 
 static void item_path(const struct item *item, char path[FS_PATH_MAX])
 {
-    snprintf(path, FS_PATH_MAX, "%s/%" PRId64, item->cache->parts.dir, item->number);
+    snprintf(path, FS_PATH_MAX, "%s/%" PRId64, item->folder->dir, item->number);
 }
 
 static int64_t now_ms(const struct tier_cache *cache)
@@ -112,7 +122,7 @@ static void item_unlink(struct tier_cache *cache, struct item *item)
 static void item_free(struct item *item)
 {
     char path[FS_PATH_MAX];
-    const struct fs *fs = item->cache->parts.fs;
+    const struct fs *fs = item->folder->fs;
     item_path(item, path);
     if (item->state == ITEM_READY && file_bytes(item) > 0)
         (void)fs->remove(fs->arg, path); /* otherwise the next start removes it */
@@ -126,8 +136,8 @@ static void item_free(struct item *item)
 static void trim(struct tier_cache *cache, const struct item *newest, int64_t idle_before_ms)
 {
     struct list gone, *link;
-    const struct fs *fs = cache->parts.fs;
-    int64_t free_bytes = fs->free_bytes(fs->arg, cache->parts.dir), now = now_ms(cache);
+    const struct folder *folder = cache->folder;
+    int64_t free_bytes = folder->fs->free_bytes(folder->fs->arg, folder->dir), now = now_ms(cache);
     list_init(&gone);
     mutex_lock(&cache->lock);
     if (free_bytes >= 0)
@@ -138,7 +148,8 @@ static void trim(struct tier_cache *cache, const struct item *newest, int64_t id
         bool memory = cache->counts.memory_bytes > MEMORY_BYTES_MAX;
         if (!files && !memory && idle_before_ms == INT64_MIN)
             break;
-        bool goes = memory || (files && file_bytes(item) > 0) || item->used_ms < idle_before_ms;
+        bool file_goes = file_bytes(item) > 0 && (files || item->folder != folder);
+        bool goes = memory || file_goes || item->used_ms < idle_before_ms;
         bool spared = item->awaited && now - item->used_ms < AWAITED_MS &&
                       (free_bytes < 0 || free_bytes > cache->counts.file_bytes);
         if (!goes || spared || item->users > 0 || item == newest)
@@ -272,9 +283,9 @@ static void load_done(struct store_call *call)
     if (call->err == 0 && (call->err = check(item, call)) != 0)
         snprintf(call->reason, sizeof(call->reason), "%s",
                  call->err == -EBADMSG ? "the object is damaged" : strerror(-call->err));
-    const struct fs *fs = cache->parts.fs;
+    const struct fs *fs = item->folder->fs;
     if (call->err != 0 && call->path != NULL && fs->remove(fs->arg, call->path) == -ENOENT)
-        (void)fs->make_dir(fs->arg, cache->parts.dir); /* it may have been removed for room */
+        (void)fs->make_dir(fs->arg, item->folder->dir); /* it may have been removed for room */
     if (item_settle(item, call))
         LOG_ERROR("could not read from the store",
                   "key=%s reason=\"%s\" next=\"consumers wait, nothing is skipped\"", call->key,
@@ -295,6 +306,7 @@ static void load_begin(struct tier_cache *cache, const struct tier_ask *ask, str
     char path[FS_PATH_MAX];
     struct item *item = mem_zalloc(sizeof(*item));
     item->cache = cache;
+    item->folder = cache->folder;
     item->key = key;
     item->entry = *ask->entry;
     item->number = cache->next_number++;
@@ -400,7 +412,7 @@ int tier_piece_open(const struct tier_piece *piece, const struct fs **fs, struct
 {
     char path[FS_PATH_MAX];
     item_path(item_of(piece), path);
-    *fs = item_of(piece)->cache->parts.fs;
+    *fs = item_of(piece)->folder->fs;
     int err = (*fs)->open((*fs)->arg, path, FS_READ, file);
     item_of(piece)->lost = err == -ENOENT;
     return err;
@@ -425,11 +437,31 @@ struct tier_cache_counts tier_cache_counts(struct tier_cache *cache)
     return counts;
 }
 
+void tier_cache_move(struct tier_cache *cache, const struct fs *fs, const char *dir)
+{
+    struct folder *folder = mem_zalloc(sizeof(*folder));
+    folder->fs = fs;
+    folder->former = cache->folder;
+    snprintf(folder->dir, sizeof(folder->dir), "%s", dir);
+    snprintf(folder->compacted_path, sizeof(folder->compacted_path), "%s/compacted", dir);
+    int err = partition_folder_remove(fs, folder->dir);
+    if (err == 0)
+        err = fs->make_dir(fs->arg, folder->dir);
+    if (err != 0)
+        LOG_WARN("could not empty the tier's cache", "dir=%s error=\"%s\"", dir, strerror(-err));
+    cache->folder = folder;
+}
+
+const char *tier_cache_compacted_path(struct tier_cache *cache)
+{
+    const struct folder *folder = cache->folder;
+    return folder->compacted_path;
+}
+
 struct tier_cache *tier_cache_new(const struct tier_cache_parts *parts)
 {
     struct tier_cache *cache = mem_zalloc(sizeof(*cache));
     cache->parts = *parts;
-    cache->parts.dir = mem_strdup(parts->dir);
     cache->bytes_max = parts->bytes_max;
     cache->bytes_per_second = INT64_MAX;
     cache->paid_us = INT64_MIN;
@@ -437,12 +469,7 @@ struct tier_cache *tier_cache_new(const struct tier_cache_parts *parts)
     cache->counts.failing_since_ms = -1;
     mutex_init(&cache->lock);
     list_init(&cache->idle);
-    int err = partition_folder_remove(parts->fs, parts->dir);
-    if (err == 0)
-        err = parts->fs->make_dir(parts->fs->arg, parts->dir);
-    if (err != 0)
-        LOG_WARN("could not empty the tier's cache", "dir=%s error=\"%s\"", parts->dir,
-                 strerror(-err));
+    tier_cache_move(cache, parts->fs, parts->dir);
     return cache;
 }
 
@@ -455,6 +482,9 @@ void tier_cache_free(struct tier_cache *cache)
         item_free(entry->value);
     map_deinit(&cache->items);
     mutex_deinit(&cache->lock);
-    free((char *)cache->parts.dir);
+    for (struct folder *folder = cache->folder, *former; folder != NULL; folder = former) {
+        former = folder->former;
+        free(folder);
+    }
     free(cache);
 }

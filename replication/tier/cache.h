@@ -41,6 +41,12 @@ struct tier_cache *tier_cache_new(const struct tier_cache_parts *parts);
 void tier_cache_free(struct tier_cache *cache);
 /* Call it every few seconds. It drops what nobody reads, and gives way to the logs. */
 void tier_cache_tend(struct tier_cache *cache);
+/* Goes on in another folder, because the disk of the present one has failed. `dir` is created, and
+ * emptied. The chunks are loaded again. */
+void tier_cache_move(struct tier_cache *cache, const struct fs *fs, const char *dir);
+/* A file in the present folder, for the object that compaction is making. The text is valid until
+ * tier_cache_free(). */
+const char *tier_cache_compacted_path(struct tier_cache *cache);
 void tier_cache_set_rate(struct tier_cache *cache, int64_t bytes_per_second);
 struct tier_cache_counts tier_cache_counts(struct tier_cache *cache);
 

@@ -14,6 +14,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
+#include "replication/log/files/partition_metadata.h"
 #include "replication/replicas/folder_health.h"
 #include "replication/replicas/reads/first_read.h"
 #include "replication/replicas/reads/reads.h"
@@ -120,7 +121,7 @@ static struct tier_cleaner cleaner_of(const struct tiers *t, const struct image 
         .backoff_ms = node_setting_number(c, img, CONFIG_CLEANER_BACKOFF_MS),
         .bytes_per_second = MAX(node_setting_number(c, img, CONFIG_CLEANER_RATE), (int64_t)1),
         .fs = &fs_real,
-        .path = t->compacted_path};
+        .path = tier_cache_compacted_path(t->reader.cache)};
 }
 
 struct tier_options tiers_options(struct tiers *t, const struct image *img)
@@ -203,6 +204,68 @@ static bool tiers_is_awaited(void *t, const struct image *img)
            (img == NULL || (level_of(img) >= LEVEL_TIERS && slice_is_null(image_tier_store(img))));
 }
 
+/* --- The cache --- */
+
+static void loaded(void *arg, struct uuid topic_id, int32_t partition)
+{
+    const struct tiers *t = arg;
+    replicas_tier_loaded(t->parts.replicas, topic_id, partition);
+}
+
+static int first_working_dir(struct replicas *rs)
+{
+    int at = 0;
+    while (at + 1 < replicas_dirs_count(rs) && replicas_dir_failed(rs, at))
+        at++;
+    return at;
+}
+
+const char *tiers_log_dir(const struct tiers *t)
+{
+    return replicas_dir_path(t->parts.replicas, first_working_dir(t->parts.replicas));
+}
+
+static void cache_path(const struct tiers *t, int dir, char path[FS_PATH_MAX])
+{
+    snprintf(path, FS_PATH_MAX, "%s/" CACHE_FOLDER, replicas_dir_path(t->parts.replicas, dir));
+}
+
+static struct tier_cache *cache_make(struct tiers *t)
+{
+    struct replicas *rs = t->parts.replicas;
+    char path[FS_PATH_MAX];
+    t->cache_dir = first_working_dir(rs);
+    /* The last process may have had its cache in a later folder. */
+    for (int dir = t->cache_dir + 1; dir < replicas_dirs_count(rs); dir++) {
+        cache_path(t, dir, path);
+        if (!replicas_dir_failed(rs, dir))
+            (void)!partition_folder_remove(replicas_folder_fs(rs, dir), path);
+    }
+    cache_path(t, t->cache_dir, path);
+    return tier_cache_new(&(struct tier_cache_parts){
+        .store = &t->host.store,
+        .fs = replicas_folder_fs(rs, t->cache_dir),
+        .dir = path,
+        .bytes_max = config_number(t->parts.config, CONFIG_TIER_CACHE_BYTES),
+        .arg = t,
+        .now_ms = hands_now_ms,
+        .loaded = loaded});
+}
+
+/* Keeps the cache in the first log folder that works. */
+static void cache_tend(struct tiers *t)
+{
+    char path[FS_PATH_MAX];
+    int dir = first_working_dir(t->parts.replicas);
+    if (dir != t->cache_dir && !replicas_dir_failed(t->parts.replicas, dir)) {
+        t->cache_dir = dir;
+        cache_path(t, dir, path);
+        LOG_INFO("moving the tier's cache, its log folder has failed", "to=%s", path);
+        tier_cache_move(t->reader.cache, replicas_folder_fs(t->parts.replicas, dir), path);
+    }
+    tier_cache_tend(t->reader.cache);
+}
+
 /* --- The thread --- */
 
 static void rates_apply(struct tiers *t, const struct image *img)
@@ -237,7 +300,7 @@ static void tiers_run(void *arg)
         int64_t pause_us = PAUSE_US + 4 * (clock_monotonic_us() - began_us);
         if (began_us / 1000 - tended_ms >= TEND_MS) {
             tended_ms = began_us / 1000;
-            tier_cache_tend(t->reader.cache);
+            cache_tend(t);
         }
         usleep((useconds_t)MIN(pause_us, (int64_t)PAUSE_US_MAX));
     }
@@ -269,41 +332,6 @@ static void tiers_applied(void *state, const struct image *img)
 }
 
 /* --- Start and stop --- */
-
-static void loaded(void *arg, struct uuid topic_id, int32_t partition)
-{
-    const struct tiers *t = arg;
-    replicas_tier_loaded(t->parts.replicas, topic_id, partition);
-}
-
-static int first_working_dir(struct replicas *rs)
-{
-    int at = 0;
-    while (at + 1 < replicas_dirs_count(rs) && replicas_dir_failed(rs, at))
-        at++;
-    return at;
-}
-
-const char *tiers_log_dir(const struct tiers *t)
-{
-    return replicas_dir_path(t->parts.replicas, first_working_dir(t->parts.replicas));
-}
-
-static struct tier_cache *cache_make(struct tiers *t)
-{
-    char dir[FS_PATH_MAX];
-    int at = first_working_dir(t->parts.replicas);
-    snprintf(dir, sizeof(dir), "%s/" CACHE_FOLDER, replicas_dir_path(t->parts.replicas, at));
-    snprintf(t->compacted_path, sizeof(t->compacted_path), "%s/compacted", dir);
-    return tier_cache_new(&(struct tier_cache_parts){
-        .store = &t->host.store,
-        .fs = replicas_folder_fs(t->parts.replicas, at),
-        .dir = dir,
-        .bytes_max = config_number(t->parts.config, CONFIG_TIER_CACHE_BYTES),
-        .arg = t,
-        .now_ms = hands_now_ms,
-        .loaded = loaded});
-}
 
 static int tiers_start(const struct services *parts, void **out)
 {

@@ -26,9 +26,9 @@ struct tiers {
     struct restore_points *points; /* NULL: none are written */
     pthread_t thread;
     struct rest rest;
-    char own_id[UUID_TEXT_SIZE];           /* which this broker proposes for the store */
-    char compacted_path[FS_PATH_MAX + 16]; /* of the object that compaction is making */
+    char own_id[UUID_TEXT_SIZE]; /* which this broker proposes for the store */
     atomic_bool stopping, woken;
+    int cache_dir; /* the log folder that has the cache; only `thread` changes it */
 
     struct mutex lock;
     /* guarded by lock */
