@@ -2,6 +2,9 @@
  * See offsets.h. Each broker of the source lists its groups, and is then asked for their offsets.
  * So the offsets of a group that was listed as empty are its last ones.
  *
+ * An open transaction may replace an offset. Its last committed value is copied meanwhile, because
+ * a busy application nearly always has a transaction open. Only the gate and a promotion wait.
+ *
  * A copied offset is marked, and follows the source. takes() decides on others. It is never above
  * the high watermark here, because a consumer would start anew. Its leader epoch is below ours,
  * because a consumer would wait for ever.
@@ -168,18 +171,22 @@ static void unlisted_add(struct round *r, struct map *gate)
     }
 }
 
-static void some_fetch(struct round *r, struct found *groups, int32_t count)
+/* Without `stable`, it asks only for the unsettled groups. */
+static void some_fetch(struct round *r, struct found *groups, int32_t count, bool stable)
 {
     struct mirror_task *task = r->task;
     struct offset_fetch_request in = {.groups = offset_fetch_group_array(&task->arena, count),
-                                      .groups_count = count,
-                                      .require_stable = !r->everyone};
+                                      .require_stable = stable};
     struct map by_id = {0};
-    for (int32_t i = 0; i < count; i++) {
-        in.groups[i].group_id = groups[i].id;
-        in.groups[i].topics_count = -1;
-        map_put(&by_id, groups[i].id, &groups[i]);
+    FOR_EACH (group, groups, count) {
+        if (!stable && !group->unsettled)
+            continue;
+        in.groups[in.groups_count].group_id = group->id;
+        in.groups[in.groups_count++].topics_count = -1;
+        map_put(&by_id, group->id, group);
     }
+    if (in.groups_count == 0)
+        return;
     const struct offset_fetch_response *out = task_ask(task, groups->broker, API_OFFSET_FETCH, &in);
     FOR_EACH (it, out != NULL ? out->groups : NULL, out != NULL ? out->groups_count : 0) {
         struct found *group = map_find(&by_id, it->group_id);
@@ -196,6 +203,35 @@ static void some_fetch(struct round *r, struct found *groups, int32_t count)
     FOR_EACH (group, groups, count)
         r->whole = r->whole && (group->offsets != NULL || !group->listed);
     map_deinit(&by_id);
+}
+
+/* Notes whether an open transaction may replace one of the group's offsets. */
+static void unstable_note(struct round *r, struct found *g)
+{
+    FOR_EACH (t, g->offsets->topics, g->offsets->topics_count) {
+        const struct image_topic *topic = image_find_topic(r->task->img, t->name);
+        bool owned = task_owns(r->task, topic) && pair_copies_offsets(topic), unstable = false;
+        FOR_EACH (p, t->partitions, owned ? t->partitions_count : 0)
+            unstable = unstable || p->error_code == ERR_UNSTABLE_OFFSET_COMMIT;
+        g->unsettled = g->unsettled || unstable;
+        if (!unstable || topic_mirror_state(topic) != MIRROR_CLOSING)
+            continue;
+        r->whole = false;
+        task_note(r->task,
+                  "Group " SLICE_FMT " has offsets of topic " SLICE_FMT
+                  " in an open transaction at the source.",
+                  SLICE_ARG(g->id), SLICE_ARG(t->name));
+    }
+}
+
+/* These groups have the same coordinator. */
+static void some_read(struct round *r, struct found *groups, int32_t count)
+{
+    some_fetch(r, groups, count, true);
+    FOR_EACH (g, groups, r->everyone ? 0 : count)
+        if (g->offsets != NULL)
+            unstable_note(r, g);
+    some_fetch(r, groups, count, false);
 }
 
 static void source_read(struct round *r, struct gate_group *waiting, size_t count)
@@ -221,7 +257,7 @@ static void source_read(struct round *r, struct gate_group *waiting, size_t coun
         while (to < r->groups.count && to - from < GROUPS_AT_ONCE &&
                all[to].broker == all[from].broker)
             to++;
-        some_fetch(r, all + from, (int32_t)(to - from));
+        some_read(r, all + from, (int32_t)(to - from));
     }
 }
 
@@ -272,10 +308,11 @@ static void changes_choose(struct mirror_task *task, struct found *g)
     g->changed_count = kept;
 }
 
-static void topic_compare(struct mirror_task *task, struct found *g,
+static void topic_compare(struct round *r, struct found *g,
                           const struct offset_fetch_group_topic_result *t,
                           const struct committed_offset *rows, int count)
 {
+    struct mirror_task *task = r->task;
     const struct image_topic *topic = image_find_topic(task->img, t->name);
     bool owned = task_owns(task, topic) && pair_copies_offsets(topic);
     g->reads_ours = g->reads_ours || owned;
@@ -287,8 +324,9 @@ static void topic_compare(struct mirror_task *task, struct found *g,
             count > 0 ? bsearch(&key, rows, (size_t)count, sizeof(*rows), row_order) : NULL;
         struct row row = {topic, p, here != NULL ? here->offset : -1,
                           here != NULL && here->expire_time_ms != COPIED};
+        r->whole = r->whole && p->error_code == ERR_NONE;
         if (p->error_code != ERR_NONE)
-            g->unsettled = true; /* a transaction is open */
+            g->unsettled = true;
         else if (image_find_partition(topic, p->partition_index) == NULL)
             g->doubtful = true;
         else if (p->committed_offset >= 0 && differs(&row, here))
@@ -315,7 +353,7 @@ static void group_compare(struct round *r, struct found *g)
         size += t->partitions_count;
     g->changed = TASK_ARRAY(task, struct row, size);
     FOR_EACH (t, g->offsets->topics, g->offsets->topics_count)
-        topic_compare(task, g, t, rows, count);
+        topic_compare(r, g, t, rows, count);
     if (g->changed_count > 0 || (g->has_members && g->reads_ours))
         changes_choose(task, g);
 }
