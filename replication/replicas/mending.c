@@ -45,7 +45,7 @@ void replica_replay_from(struct replica *r, const struct segment *seg)
         replica_offline(ENTRY(r), "its producers could not be rebuilt");
 }
 
-void replica_found_damage(struct replica *r, const struct segment *seg,
+bool replica_found_damage(struct replica *r, const struct segment *seg,
                           const struct scrub_reading *reading, int err)
 {
     struct replica_entry *e = ENTRY(r);
@@ -68,6 +68,7 @@ void replica_found_damage(struct replica *r, const struct segment *seg,
                   "segment=%s position=%" PRId64 " offset=%" PRId64
                   " reason=\"%s\" next=\"it is repaired when another replica has the records\"",
                   seg->path, reading->position, reading->expected_offset, strerror(-err));
+    return news;
 }
 
 /* --- Repairing --- */

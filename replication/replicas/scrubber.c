@@ -205,9 +205,8 @@ static void scrub_replica(struct scrubber *s, struct replica *r, bool urgent)
     for (int64_t from = 0; !must_stop(s, r) && visit_begin(s, &v, from);) {
         int err = read_segment(s, &v);
         s->segments++;
-        s->damaged += err == -EBADMSG || err == -EIO;
         if (err == -EBADMSG || err == -EIO)
-            replica_found_damage(r, v.seg, &v.reading, err);
+            s->damaged += replica_found_damage(r, v.seg, &v.reading, err);
         else if (err == 0 && v.reading.position == v.reading.size)
             note_good(&v);
         from = v.seg->base_offset + 1;
