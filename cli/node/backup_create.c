@@ -159,7 +159,8 @@ struct copying {
     struct slice rest; /* of the last answer */
 };
 
-/* An answer without records may come while the broker reads from its store. */
+/* An answer without records may come while the broker reads from its store. A leader whose log does
+ * not continue what was copied counts as one that lacks the offset, so the round is repeated. */
 static int16_t fetch_once(struct copying *p, int64_t offset, int32_t bytes)
 {
     arena_deinit(&p->arena);
@@ -177,11 +178,15 @@ static int16_t fetch_once(struct copying *p, int64_t offset, int32_t bytes)
     topic.partitions->partition = p->lead.partition;
     topic.partitions->fetch_offset = offset;
     topic.partitions->partition_max_bytes = bytes;
+    if (offset == p->log->end_offset && p->log->manifest.pieces.count > 0)
+        topic.partitions->last_fetched_epoch = p->log->manifest.last_epoch;
     if (!lead_ask(&p->lead, API_FETCH, FETCH_VERSION, &in, &p->arena, &out))
         return ERR_NETWORK_EXCEPTION;
     if (out.error_code != ERR_NONE || out.responses_count != 1 ||
         out.responses->partitions_count != 1)
         return out.error_code ?: ERR_OFFSET_NOT_AVAILABLE; /* a quota */
+    if (out.responses->partitions->diverging_epoch.end_offset >= 0)
+        return ERR_OFFSET_OUT_OF_RANGE;
     p->rest = out.responses->partitions->records.bytes;
     return out.responses->partitions->error_code
                ?: p->rest.size > 0 ? ERR_NONE

@@ -202,9 +202,7 @@ static void setting_add(struct create_topics_topic *t, struct slice name, struct
 
 static int topic_describe(struct returning *k, const struct args *a)
 {
-    int64_t replicas = 1;
-    for (const char *at = k->parts.items[0].r->log->replicas; *at != '\0'; at++)
-        replicas += *at == ',';
+    int64_t replicas = k->parts.items[0].r->log->replication_factor;
     if (point_file_topic(k->m.path, k->m.choice.topic, &k->c->arena, &k->rows) != 0)
         return say(STATUS_REFUSED, "%s", k->rows.reason);
     int status = topic_configs_read(k->c, a, (int32_t)k->rows.list.count, &k->topic)

@@ -27,7 +27,7 @@ static const char LOGS[] =
     "  WHERE c.topic_id IN (topics.topic_id, x'')"
     "  AND c.name IN ('cleanup.policy', 'log.cleanup.policy') ORDER BY c.name) THEN -1"
     " ELSE (SELECT value FROM configs c WHERE c.topic_id IN (topics.topic_id, x'')"
-    "  AND c.name IN ('retention.ms', 'log.retention.ms') ORDER BY c.name DESC) END"
+    "  AND c.name IN ('retention.ms', 'log.retention.ms') ORDER BY c.name DESC) END, removing"
     " FROM partitions JOIN topics USING(topic_id) LEFT JOIN tiers USING(topic_id, partition)"
     " LEFT JOIN point_logs USING(topic_id, partition)"
     " LEFT JOIN (SELECT topic AS name, partition, min(committed_offset) AS lowest"
@@ -104,6 +104,14 @@ static bool read_head(sqlite3 *db, struct point_file *out)
     return sqlite3_finalize(row) == SQLITE_OK && ok;
 }
 
+static int32_t items_count(struct slice list)
+{
+    int32_t count = 0;
+    for (struct slice item; slice_next(&list, ',', &item);)
+        count += item.size > 0;
+    return count;
+}
+
 static bool read_logs(sqlite3 *db, bool with_heads, struct point_file *out)
 {
     sqlite3_stmt *row = NULL;
@@ -124,6 +132,8 @@ static bool read_logs(sqlite3 *db, bool with_heads, struct point_file *out)
                                 .tiered = topic_config_is_true(database_column(row, 7))};
         memcpy(&log.topic_id, id.data, id.size);
         log.replicas = slice_to_text(database_column(row, 8));
+        log.replication_factor =
+            items_count(database_column(row, 8)) - items_count(database_column(row, 17));
         log.lowest_commit =
             sqlite3_column_type(row, 9) != SQLITE_NULL ? sqlite3_column_int64(row, 9) : INT64_MAX;
         log.compacted = sqlite3_column_int(row, 10) != 0;

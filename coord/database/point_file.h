@@ -23,6 +23,7 @@ struct point_log {
     char *topic, *replicas; /* owned; "1,2,3" */
     struct uuid topic_id;
     int32_t partition, leader_epoch;
+    int32_t replication_factor; /* as it was read; without the replicas that a move removes */
     bool tiered, compacted;
     bool is_unfinished;               /* `millrace topic restore` has not filled it */
     bool has_retention;               /* else the settings of the node count */

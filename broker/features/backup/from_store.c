@@ -96,12 +96,8 @@ static int brokers_replace(struct coming *k)
 {
     struct point_file *file = &k->m.file;
     size_t count = k->options->brokers.list.count, thinned = 0;
-    FOR_EACH (log, file->logs.items, file->logs.count) {
-        size_t replicas = 1;
-        for (const char *at = log->replicas; *at != '\0'; at++)
-            replicas += *at == ',';
-        thinned += replicas > count;
-    }
+    FOR_EACH (log, file->logs.items, file->logs.count)
+        thinned += (size_t)log->replication_factor > count;
     int err = point_brokers_replace(k->m.path, file, k->options->brokers.list.items, count);
     if (err != 0)
         fprintf(stderr, "millrace: %s\n", file->reason);
