@@ -1,6 +1,8 @@
 """What a copy has when it takes over, and what it says of the rest."""
+import re
 from dataclasses import replace
 
+import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 from nodes import Programs
@@ -67,6 +69,22 @@ def committed(site):
     return found.offset
 
 
+def commit(site, offset):
+    client = consumer(site)
+    client.commit(offsets=[TopicPartition("in", 0, offset)], asynchronous=False)
+    client.close()
+
+
+def await_new_point(west):
+    """Returns soon after a point was taken, seconds before the next one."""
+    def age_s():
+        found = re.search(r"point is ([\d.]+) s old", west.run("mirror", "status").text)
+        return float(found[1]) if found else 99
+
+    assert until(lambda: age_s() > 2, 30, 0.2)
+    assert until(lambda: age_s() < 1, 30, 0.2)
+
+
 def follow(west, east, *options):
     run(west, "mirror", "create", "east", "--source", east.address(), *options)
 
@@ -120,3 +138,31 @@ def test_a_promotion_waits_for_offsets_that_are_in_a_transaction(request):
     app.commit()
     run(west, *promote)
     assert committed(west) == 8
+
+
+@pytest.mark.parametrize("others", [0, 12])
+def test_a_failover_refuses_a_point_whose_records_the_source_has_lost(request, others):
+    """The source may write other records at their offsets. Topic `lone` has no leader after the
+    election, so no newer point is taken."""
+    east, west = sites(request, east_nodes=3)
+    create(east, "in", (1, 2), {"min.insync.replicas": "1",
+                                "unclean.leader.election.enable": "true"})
+    create(east, "lone")
+    send(east, "in", [0])
+    follow(west, east, "--consistent")
+    east.cluster.nodes[2].stop()
+    assert until(lambda: (view := east.watch.view(1)) and view.partitions["in", 0].in_sync == (1,),
+                 60, 0.5)
+    send(east, "in", range(1, 10))
+    commit(east, 10)
+    await_new_point(west)
+    east.cluster.nodes[1].kill()
+    east.cluster.nodes[2].release()
+    assert until(lambda: numbers_in(west, "in") == [0], 60, 0.5)
+    send(east, "in", range(100, 100 + others), node=2)
+    assert until(lambda: len(numbers_in(west, "in")) == 1 + others, 30, 0.5)
+    kill(east)
+    refusal = run(west, "mirror", "failover", "east", "--consistent", "--yes", status=1)
+    assert "offsets 1 to 9 of topic in" in refusal
+    run(west, "mirror", "failover", "east", "--yes")
+    assert committed(west) <= len(numbers_in(west, "in")) == 1 + others

@@ -100,8 +100,10 @@ static struct plan plan_make(struct mirror_task *task, const struct image_topic 
     return p;
 }
 
-/* Counts what is set aside now, and says the totals. */
-static void totals_tell(struct mirror_task *task, struct plan *p)
+/* Counts what is set aside now, and says the totals. Returns false after a problem if the topics
+ * cannot go back to the point. */
+static bool totals_tell(struct mirror_task *task, const struct mirror_facts_response *point,
+                        struct plan *p)
 {
     struct losses *sum = &p->losses;
     struct progress progress = {0};
@@ -109,6 +111,10 @@ static void totals_tell(struct mirror_task *task, struct plan *p)
     sum->uncounted = false;
     if (p->cut_count > 0)
         progress_gather(task, p->cut, p->cut_count, false, &progress);
+    if (p->cut_count > 0 && !failover_point_check(task, point, &progress)) {
+        progress_deinit(&progress);
+        return false;
+    }
     for (int32_t at = 0; at < p->cut_count; at++) {
         int64_t removed = 0;
         for (int32_t i = 0; i < p->ends[at].ends_count; i++) {
@@ -132,6 +138,7 @@ static void totals_tell(struct mirror_task *task, struct plan *p)
         "In all, %s%lld copied offsets are set aside, and %lld are known to be missing." SLICE_FMT,
         sum->uncounted ? "at least " : "", (long long)sum->removed, (long long)sum->lacking,
         SLICE_ARG(more));
+    return true;
 }
 
 /* Once the topics are stopped, no later offset is copied, and consumers have no new records. So
@@ -150,8 +157,8 @@ static bool go_back(struct mirror_task *task, const struct image_topic **topics,
     if (point == NULL)
         return false;
     plan_divide(task, topics, count, point, p);
-    totals_tell(task, p);
-    if (!failover_point_restore_offsets(task, point, p->cut, p->cut_count) || !task_refresh(task) ||
+    if (!totals_tell(task, point, p) ||
+        !failover_point_restore_offsets(task, point, p->cut, p->cut_count) || !task_refresh(task) ||
         !queue_starts_lower(task, p->ends, p->cut_count, point))
         return false;
     c.state = MIRROR_PROMOTED;
@@ -175,7 +182,8 @@ bool sites_failover(struct mirror_task *task, const struct image_topic **topics,
     (void)queue_marks_tell(task, (struct marks_scope){SLICE_NULL, names, count, SLICE("all")});
     struct plan p = plan_make(task, topics, count, point);
     size_t said = task->findings.count;
-    totals_tell(task, &p);
+    if (!totals_tell(task, point, &p))
+        return false;
     size_t counted = task->findings.count;
     int64_t age_ms = point != NULL ? point->heard_ms - point->taken_ms : 0;
     if (age_ms > (how.point_age_ms_max > 0 ? how.point_age_ms_max : POINT_AGE_MS_MAX) &&

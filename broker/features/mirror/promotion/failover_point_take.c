@@ -168,6 +168,7 @@ static bool scans_begin(struct taking *t, const struct image_topic *topic,
         scans[index] = (struct scan){source, before->offsets[index], after->offsets[index],
                                      .out = &out->partitions[index]};
         out->partitions[index].end_offset = after->offsets[index];
+        out->partitions[index].end_epoch = source->leader_epoch;
     }
     return known || task_problem(t->task,
                                  "The source does not give the ends of topic " SLICE_FMT

@@ -7,10 +7,10 @@
 #include "broker/core/config/topic_settings.h"
 #include "broker/features/mirror/metadata/offsets.h"
 #include "broker/features/mirror/metadata/queue_starts.h"
+#include "broker/features/mirror/promotion/cuts.h"
 #include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/promotion/sites.h"
 #include "broker/features/mirror/schemas/follow.h"
-#include "broker/features/mirror/task/progress.h"
 #include "coord/image/image_tier.h"
 #include "coord/image/level.h"
 #include "coord/quorum/quorum_mirrors.h"
@@ -251,6 +251,39 @@ const struct mirror_facts_response *failover_point_read(struct mirror_task *task
                      "while its source runs. Fail over without that option.",
                      SLICE_ARG(task->name));
     return point;
+}
+
+static bool topic_check(struct mirror_task *task, const struct image_topic *topic,
+                        const struct mirror_facts_topic *t, const struct progress *progress)
+{
+    struct command_mirror_end *ends =
+        TASK_ARRAY(task, struct command_mirror_end, topic->partitions_count);
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        const struct mirror_facts_partition *p = i < t->partitions_count ? &t->partitions[i] : NULL;
+        ends[i].offset = p != NULL ? p->end_offset : 0;
+        ends[i].epoch = p != NULL ? p->end_epoch : -1;
+    }
+    const int64_t *kept = cuts_find(task, topic, ends, progress);
+    for (int32_t i = 0; i < topic->partitions_count; i++)
+        if (kept[i] >= 0 && kept[i] < ends[i].offset)
+            return task_problem(task,
+                                "The failover point needs offsets %lld to %lld of topic " SLICE_FMT
+                                ", partition %d, and this copy no longer has those records. Fail "
+                                "over without --consistent.",
+                                (long long)kept[i], (long long)ends[i].offset - 1,
+                                SLICE_ARG(topic->name), i);
+    return true;
+}
+
+bool failover_point_check(struct mirror_task *task, const struct mirror_facts_response *point,
+                          const struct progress *progress)
+{
+    bool whole = true;
+    FOR_EACH (t, point->topics, point->topics_count) {
+        const struct image_topic *topic = image_find_topic_by_id(task->img, t->topic_id);
+        whole = whole && (topic == NULL || topic_check(task, topic, t, progress));
+    }
+    return whole;
 }
 
 /* A topic or a partition that is newer than the point was empty then. */

@@ -10,12 +10,15 @@
  *   3. It reads the batches between both ends. A partition is cut before the first commit that was
  *      decided after the moment. Earlier commits behind that cut are noted, and written again.
  *
+ * The copy may lose records of a stored point, such as after an unclean election at the source, and
+ * get others at their offsets. So each end has the source's leader epoch, which the others exceed.
+ *
  * A topic that is stopped is left out. The point names it with that state, and without partitions.
  * Compaction stops at the stored point, because it must not count on records that may be cut.
  */
 #pragma once
 
-#include "broker/features/mirror/task/task.h"
+#include "broker/features/mirror/task/progress.h"
 
 /* One round. `waiting` is a point whose records were not all here in the round before. */
 void failover_point_advance(struct mirror_task *task, struct buffer *waiting);
@@ -24,6 +27,9 @@ void failover_point_advance(struct mirror_task *task, struct buffer *waiting);
 const struct mirror_facts_response *failover_point_read(struct mirror_task *task);
 /* Says how old the stored point is, if the mirror keeps one. */
 void failover_point_tell(struct mirror_task *task);
+/* Returns false after a problem if a leader in `progress` lacks records of the point. */
+bool failover_point_check(struct mirror_task *task, const struct mirror_facts_response *point,
+                          const struct progress *progress);
 /* Where these topics end in it, in their order. One that is left out has no ends. */
 struct command_mirrored *failover_point_cuts(struct mirror_task *task,
                                              const struct mirror_facts_response *point,
