@@ -30,6 +30,7 @@ response
       end_epoch   int32   default=-1
       own_epoch   int32
       commits     bytes   nullable default=null  # only in a stored point
+      start_offset  int64  tag=10  # likewise: the source's log start
   transactions    []transaction
     producer_id   int64
     epoch         int16

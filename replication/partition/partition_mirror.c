@@ -438,6 +438,18 @@ enum error_code partition_mirrored(struct partition *p, struct mirror_position a
     return err;
 }
 
+/* Where the log starts once the failover point has caught up with the source. */
+static int64_t coming_start(const struct partition *p)
+{
+    const struct partition_mirroring *m = &p->state.mirror;
+    /* Records before a lost range are the last copy. Only retention here deletes them. */
+    if (!copies(p) || m->keeps_longer || partition_start_offset(p) < m->lost_offset)
+        return 0;
+    struct hold hold = partition_hold(p, DELETE_RECORDS);
+    return MIN(p->mirror.source_start_offset,
+               hold.holder == HOLDER_QUEUE ? hold.offset : INT64_MAX);
+}
+
 /* A promoted leader ends the transactions that it knows. So if the source has none open, and this
  * log has all of its markers, it will never end one from before the failback. Rule 6 ends
  * it if the source has deleted its records. If they are compacted away, or the source has put its
@@ -460,7 +472,7 @@ void partition_mirror_stable(struct partition *p, const struct fetched *answer,
     FOR_EACH (txn, ps->txns.items, (ptrdiff_t)ps->txns.count) {
         int64_t last = log_producer_last_offset(p->log, txn->producer_id);
         /* One whose records are about to be deleted here is forgotten then. */
-        bool stays = last >= MAX(partition_mirror_start(p), log_start_offset(p->log));
+        bool stays = last >= MAX(coming_start(p), log_start_offset(p->log));
         if (txn->last_offset < 0 && last < MIN(p->state.mirror.end_offset, source_start) && stays) {
             need_room(p, source_start, need);
             return;
@@ -531,15 +543,16 @@ void mirror_forget_deleted(struct partition *p)
         log_forget_deleted_txns(p->log, MIN(log_start_offset(p->log), m->end_offset));
 }
 
+void partition_mirror_point_starts(struct partition *p, int64_t offset)
+{
+    p->mirror.point_start_offset = offset;
+}
+
+/* A promotion takes the source as it is now, and no later point would move the start. */
 int64_t partition_mirror_start(const struct partition *p)
 {
-    const struct partition_mirroring *m = &p->state.mirror;
-    /* Records before a lost range are the last copy. Only retention here deletes them. */
-    if (!copies(p) || m->keeps_longer || partition_start_offset(p) < m->lost_offset)
-        return 0;
-    struct hold hold = partition_hold(p, DELETE_RECORDS);
-    return MIN(p->mirror.source_start_offset,
-               hold.holder == HOLDER_QUEUE ? hold.offset : INT64_MAX);
+    bool waits = p->state.mirror.consistent && p->state.mirror.writers == WRITERS_SOURCE;
+    return MIN(coming_start(p), waits ? p->mirror.point_start_offset : INT64_MAX);
 }
 
 enum error_code partition_mirror_take_start(struct partition *p, bool *behind)
@@ -552,10 +565,12 @@ enum error_code partition_mirror_take_start(struct partition *p, bool *behind)
     int64_t wanted = MAX(p->tier.start_offset, p->mirror.begun_offset);
     if (!partition_is_tiered(p))
         wanted = MAX(wanted, partition_mirror_start(p));
-    if (!copies(p) || wanted <= start)
+    if (!copies(p))
         return ERR_NONE;
-    int64_t to = MIN(wanted, p->high_watermark);
-    *behind = to < wanted;
+    int64_t to = MAX(MIN(wanted, p->high_watermark), start);
+    *behind = to < MAX(wanted, partition_is_tiered(p) ? 0 : coming_start(p));
+    if (to == start)
+        return ERR_NONE;
     enum error_code err = log_raise_start(p->log, to);
     mirror_forget_deleted(p);
     return err;

@@ -84,8 +84,8 @@ enum error_code partition_mirror_purged(struct partition *p, int64_t offset) MUS
 /* The high watermark, if every replica which may lead next has reached it. -1: that is not known,
  * because it may have jumped to a new start of the log, which the followers do not have yet. */
 int64_t partition_mirror_committed(const struct partition *p);
-/* Takes over the source's log start, as far as the high watermark allows. *behind: call it again
- * when that has advanced. */
+/* Takes over the source's log start, as far as the high watermark and the failover point allow.
+ * *behind: call it again when they have advanced. */
 enum error_code partition_mirror_take_start(struct partition *p, bool *behind) MUST_CHECK;
 
 /* The mirror end of a promoted leader: where the source's records end, and their last leader epoch.
@@ -94,6 +94,9 @@ bool partition_mirror_end(const struct partition *p, struct mirror_position *out
 
 /* Where the log starts if it follows its source's start; 0 if it does not. */
 int64_t partition_mirror_start(const struct partition *p);
+/* The source's log started at `offset` in the stored failover point. A mirror that keeps such a
+ * point follows the source's start no further, except in a promotion. */
+void partition_mirror_point_starts(struct partition *p, int64_t offset);
 
 /* How far the records from `from` to the last stable offset may be compacted or go to a store,
  * which no cut undoes. Their markers must be committed, and before the failover point if there is
@@ -120,6 +123,7 @@ struct partition_mirror {
     bool purges_noted;   /* by partition_mirror_purged(), in this leader epoch */
     int64_t current_ms;  /* the source wrote what this log lacks after this time */
     int64_t source_start_offset; /* as last heard */
+    int64_t point_start_offset;  /* the source's, in the failover point; 0: not known */
     int64_t begun_offset;        /* what it asked for when its log was empty */
     int64_t own_offset;          /* the first one after the source's records; -1: it has none */
     /* Not 0: it has emptied its log, and a follower below this may have stale records. */

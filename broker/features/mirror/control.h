@@ -3,9 +3,9 @@
  * (broker/features/mirror/records).
  *
  * Each mirror has three threads on each node. One copies the offsets of the groups that the node
- * coordinates. The second works only on the active controller: it copies topics, settings, ACLs and
- * quotas, and drives promotions. The third copies schemas, on the node that coordinates slot 0.
- * Without a mirror there is no thread.
+ * coordinates, and passes the failover point on to the node's leaders. The second works only on the
+ * active controller: it copies topics, settings, ACLs and quotas, and drives promotions. The third
+ * copies schemas, on the node that coordinates slot 0. Without a mirror there is no thread.
  */
 #pragma once
 

@@ -113,8 +113,10 @@ static void offsets_run(void *arg)
     struct mirror_workers *c = arg;
     for (int64_t due_ms = 0; !rest_for(&c->offsets.rest, MAX(due_ms - clock_monotonic_ms(), 0));) {
         int64_t began_ms = clock_monotonic_ms();
-        bool waits = begin(&c->offsets) && copies_groups(c->offsets.task.mirror) &&
-                     offsets_round(c, began_ms);
+        bool works = begin(&c->offsets);
+        if (works)
+            failover_point_pass_starts(&c->offsets.task);
+        bool waits = works && copies_groups(c->offsets.task.mirror) && offsets_round(c, began_ms);
         publish(&c->offsets, "offsets");
         due_ms = began_ms + (waits ? WAITING_MS : OFFSETS_MS);
         usleep(BREATH_US);

@@ -85,8 +85,8 @@ static void topics_fill(const struct image *img, struct arena *arena,
             .partitions_count = (*it)->partitions_count};
         for (int32_t i = 0; i < t->partitions_count; i++) {
             struct mirror_partition p = topic_mirror_partition(*it, i);
-            t->partitions[i] =
-                (struct mirror_facts_partition){p.end_offset, p.end_epoch, p.own_epoch, SLICE_NULL};
+            t->partitions[i] = (struct mirror_facts_partition){p.end_offset, p.end_epoch,
+                                                               p.own_epoch, .commits = SLICE_NULL};
         }
     }
 }

@@ -166,3 +166,46 @@ def test_a_failover_refuses_a_point_whose_records_the_source_has_lost(request, o
     assert "offsets 1 to 9 of topic in" in refusal
     run(west, "mirror", "failover", "east", "--yes")
     assert committed(west) <= len(numbers_in(west, "in")) == 1 + others
+
+
+def delete_below(site, offset):
+    with connect(site) as conn:
+        assert api.delete_records(conn, "in", offset)[1] == 0
+
+
+def copy_of_a_deletion(request, start):
+    """The point has the records 0 to 9, and the group at 4. Then the source gets 10 to 19, and
+    deletes up to `start`. The answer that brings record 20 tells the copy of that."""
+    east, west = sites(request)
+    create(east, "in")
+    send(east, "in", range(10))
+    commit(east, 4)
+    follow(west, east, "--consistent")
+    await_new_point(west)
+    send(east, "in", range(10, 20))
+    assert until(lambda: 19 in numbers_in(west, "in"), 10, 0.1)
+    delete_below(east, start)
+    send(east, "in", [20])
+    assert until(lambda: 20 in numbers_in(west, "in"), 10, 0.1)
+    return east, west
+
+
+@pytest.mark.parametrize("start", [8, 15])
+def test_a_failover_point_keeps_records_that_the_source_deletes_later(request, start):
+    east, west = copy_of_a_deletion(request, start)
+    kill(east)
+    assert until(lambda: west.run("mirror", "status").status == 1, 30, 0.2)
+    run(west, "mirror", "failover", "east", "--consistent", "--yes")
+    assert (committed(west), numbers_in(west, "in")) == (4, list(range(10)))
+
+
+def test_the_next_failover_point_deletes_what_the_source_has_deleted(request):
+    _east, west = copy_of_a_deletion(request, 15)
+    run(west, "mirror", "verify", "east")
+    assert until(lambda: numbers_in(west, "in") == list(range(15, 21)), 10, 0.5)
+
+
+def test_a_promotion_deletes_what_the_source_has_deleted_since_the_point(request):
+    _east, west = copy_of_a_deletion(request, 15)
+    run(west, "mirror", "promote", "east", "--yes")
+    assert numbers_in(west, "in") == list(range(15, 21))

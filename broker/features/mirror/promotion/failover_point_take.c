@@ -143,12 +143,13 @@ static bool broker_scan(struct taking *t, int32_t broker)
 }
 
 static bool scans_begin(struct taking *t, const struct image_topic *topic,
-                        const struct source_ends *before, const struct source_ends *after)
+                        const struct source_ends *starts, const struct source_ends *before,
+                        const struct source_ends *after)
 {
     int32_t count = topic->partitions_count;
     struct scan *scans = TASK_ARRAY(t->task, struct scan, count);
     struct mirror_facts_topic *out = &t->point->topics[t->point->topics_count++];
-    bool known = before->count == count && after->count == count;
+    bool known = starts->count == count && before->count == count && after->count == count;
     *out = (struct mirror_facts_topic){.name = topic->name,
                                        .topic_id = topic->id,
                                        .mirror = SLICE(""),
@@ -167,6 +168,7 @@ static bool scans_begin(struct taking *t, const struct image_topic *topic,
             break;
         scans[index] = (struct scan){source, before->offsets[index], after->offsets[index],
                                      .out = &out->partitions[index]};
+        out->partitions[index].start_offset = MAX(starts->offsets[index], 0);
         out->partitions[index].end_offset = after->offsets[index];
         out->partitions[index].end_epoch = source->leader_epoch;
     }
@@ -192,6 +194,7 @@ static bool take(struct taking *t, const struct image_topic **topics, int32_t co
     const struct metadata_response *m = topics_ask(task, topics, count, false);
     if (m == NULL)
         return false;
+    const struct source_ends *starts = source_starts_read(task, m, topics, count);
     const struct source_ends *before = source_ends_read(task, m, topics, count, false);
     const struct mirror_facts_response *moment =
         facts_ask(task, (struct mirror_facts_request){.wants_transactions = true});
@@ -205,7 +208,7 @@ static bool take(struct taking *t, const struct image_topic **topics, int32_t co
         return false;
     const struct source_ends *after = source_ends_read(task, m, topics, count, false);
     for (int32_t i = 0; good && i < count; i++)
-        good = scans_begin(t, topics[i], &before[i], &after[i]);
+        good = scans_begin(t, topics[i], &starts[i], &before[i], &after[i]);
     for (int32_t i = 0; good && i < m->brokers_count; i++)
         good = broker_scan(t, m->brokers[i].node_id);
     offsets_keep(t, moment);

@@ -5,7 +5,7 @@
  * A transaction's markers reach its partitions one after the other, so no moment's ends are such a
  * state. The active controller makes one:
  *
- *   1. It reads the source's ends, then its transactions and offsets: the moment.
+ *   1. It reads the source's starts and ends, then its transactions and offsets: the moment.
  *   2. It waits until the commits of that moment have their markers, and reads the ends again.
  *   3. It reads the batches between both ends. A partition is cut before the first commit that was
  *      decided after the moment. Earlier commits behind that cut are noted, and written again.
@@ -15,6 +15,8 @@
  *
  * A topic that is stopped is left out. The point names it with that state, and without partitions.
  * Compaction stops at the stored point, because it must not count on records that may be cut.
+ * The log start follows the source only as far as it was at the stored point. What the source has
+ * deleted since may be the input of work that a failover undoes.
  */
 #pragma once
 
@@ -25,6 +27,9 @@ void failover_point_advance(struct mirror_task *task, struct buffer *waiting);
 
 /* The stored point. NULL after a problem. */
 const struct mirror_facts_response *failover_point_read(struct mirror_task *task);
+/* Tells the leaders on this node where their logs start in the stored point. Call it again and
+ * again: one that is offline, or leads only later, keeps its start until it is told. */
+void failover_point_pass_starts(struct mirror_task *task);
 /* Says how old the stored point is, if the mirror keeps one. */
 void failover_point_tell(struct mirror_task *task);
 /* Returns false after a problem if a leader in `progress` lacks records of the point. */
