@@ -1,10 +1,12 @@
 """What a copy has when it takes over, and what it says of the rest."""
+import math
 import re
 from dataclasses import replace
 
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
+from model import MODEL
 from nodes import Programs
 from raw import api
 from raw.records import batch
@@ -75,14 +77,15 @@ def commit(site, offset):
     client.close()
 
 
+def point_age_s(west):
+    found = re.search(r"point is ([\d.]+) s old", west.run("mirror", "status").text)
+    return float(found[1]) if found else math.inf
+
+
 def await_new_point(west):
     """Returns soon after a point was taken, seconds before the next one."""
-    def age_s():
-        found = re.search(r"point is ([\d.]+) s old", west.run("mirror", "status").text)
-        return float(found[1]) if found else 99
-
-    assert until(lambda: age_s() > 2, 30, 0.2)
-    assert until(lambda: age_s() < 1, 30, 0.2)
+    assert until(lambda: point_age_s(west) > 2, 30, 0.2)
+    assert until(lambda: point_age_s(west) < 1, 30, 0.2)
 
 
 def follow(west, east, *options):
@@ -209,3 +212,39 @@ def test_a_promotion_deletes_what_the_source_has_deleted_since_the_point(request
     _east, west = copy_of_a_deletion(request, 15)
     run(west, "mirror", "promote", "east", "--yes")
     assert numbers_in(west, "in") == list(range(15, 21))
+
+
+def copy_with_a_point(request):
+    """Also returns the copy's controller, which does not lead both topics."""
+    east, west = sites(request, west_nodes=3)
+    for topic in "in", "other":
+        create(east, topic)
+    send(east, "in", [0])
+    follow(west, east, "--consistent", "--replicas", 3)
+    await_new_point(west)
+    west.await_whole()
+    view = west.watch.latest
+    assert any(view.partitions[topic, 0].leader != view.controller for topic in ("in", "other"))
+    return east, west, west.cluster.nodes[view.controller]
+
+
+def test_a_failover_refuses_an_old_point_if_only_the_controller_was_cut_off(request):
+    east, west, controller = copy_with_a_point(request)
+    MODEL.links[controller.at][east.cluster.nodes[1].at].is_cut = True
+    assert until(lambda: 70 < point_age_s(west) < math.inf, 100, 1)
+    for topic in "in", "other":
+        send(east, topic, [1])
+    assert until(lambda: 1 in numbers_in(west, "in") + numbers_in(west, "other"), 10, 0.5)
+    kill(east)
+    failover = "mirror", "failover", "east", "--consistent", "--yes"
+    assert "--max-age" in run(west, *failover, status=1)
+    run(west, *failover, "--max-age", 200000)
+
+
+def test_a_point_does_not_grow_too_old_while_the_source_is_down(request):
+    east, west, _controller = copy_with_a_point(request)
+    send(east, "in", [1])
+    assert until(lambda: 1 in numbers_in(west, "in"), 10, 0.1)
+    kill(east)
+    assert until(lambda: 70 < point_age_s(west) < math.inf, 100, 1)
+    assert "goes back by 1" in run(west, "mirror", "failover", "east", "--consistent", "--yes")

@@ -15,12 +15,13 @@ struct losses {
     int64_t lacking, removed; /* offsets */
     bool uncounted;           /* a partition has no leader that answers */
     int32_t unknown;          /* topics of which it is not known what they lack */
+    int64_t heard_ms;         /* a leader still heard the source at this wall time; 0: none did */
 };
 
 static void losses_tell(struct mirror_task *task, const struct image_topic *topic,
                         const struct progress *progress, bool cuts, struct losses *sum)
 {
-    int64_t lag = 0, lag_ms = 0;
+    int64_t lag = 0, lag_ms = 0, now_ms = self_wall_ms(task->parts->self);
     /* A topic that is not copied has not heard of the source's newer records. */
     bool copied = (MIRROR_BIT(topic->mirror->state) & MIRROR_COPYING) != 0 && !task_is_paused(task);
     bool known = copied;
@@ -31,6 +32,8 @@ static void losses_tell(struct mirror_task *task, const struct image_topic *topi
             continue;
         lag += MAX(MIN(p->source_end - p->end, INT32_MAX), 0);
         lag_ms = MAX(lag_ms, p->lag_ms);
+        if (p->lag >= 0)
+            sum->heard_ms = MAX(sum->heard_ms, now_ms - p->lag_ms);
         if (!cuts && p->stable < p->high_watermark)
             task_note(task,
                       "Topic " SLICE_FMT
@@ -185,7 +188,11 @@ bool sites_failover(struct mirror_task *task, const struct image_topic **topics,
     if (!totals_tell(task, point, &p))
         return false;
     size_t counted = task->findings.count;
-    int64_t age_ms = point != NULL ? point->heard_ms - point->taken_ms : 0;
+    /* The leaders may have gone on copying while the controller could not reach the source. A point
+     * of an old release has no time. */
+    int64_t age_ms = point != NULL && point->taken_ms > 0
+                         ? MAX(point->heard_ms, p.losses.heard_ms) - point->taken_ms
+                         : 0;
     if (age_ms > (how.point_age_ms_max > 0 ? how.point_age_ms_max : POINT_AGE_MS_MAX) &&
         (p.losses.removed > 0 || p.losses.uncounted))
         return task_problem(task,
