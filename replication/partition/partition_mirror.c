@@ -492,7 +492,9 @@ void partition_mirror_started(struct partition *p, struct mirror_position at, in
     *need = (struct mirror_need){0};
     if (!is_at(p, at) || start_offset < 0 || start_offset >= INT64_MAX / 2)
         return;
-    if (start_offset > at.offset && end == 0 && p->state.mirror.lost_end_offset == 0) {
+    /* What the source had deleted before its first answer is no loss. */
+    bool is_new = end == 0 && p->state.mirror.lost_end_offset == 0 && !p->mirror.all_copied;
+    if (start_offset > at.offset && is_new) {
         p->mirror.source_start_offset = start_offset;
         *need = (struct mirror_need){.kind = NEED_BEGIN, .offset = start_offset};
     } else if (start_offset > at.offset) {

@@ -11,6 +11,7 @@ from nodes import Programs
 from raw import api
 from raw.records import batch
 from raw.wire import Connection
+from sites import commands
 from sites.pair import Pair
 from sites.plan import draw
 from story import Story
@@ -248,3 +249,26 @@ def test_a_point_does_not_grow_too_old_while_the_source_is_down(request):
     kill(east)
     assert until(lambda: 70 < point_age_s(west) < math.inf, 100, 1)
     assert "goes back by 1" in run(west, "mirror", "failover", "east", "--consistent", "--yes")
+
+
+def test_a_loss_is_reported_in_a_partition_that_was_empty(request):
+    east, west = sites(request)
+    create(east, "in")
+    follow(west, east)
+    assert until(lambda: commands.status(west)[0]["topics"][0]["lag"] == 0, 30, 0.5)
+    run(west, "mirror", "pause", "east")
+    send(east, "in", range(10))
+    delete_below(east, 8)
+    run(west, "mirror", "resume", "east")
+    assert until(lambda: numbers_in(west, "in") == [8, 9], 30, 0.5)
+    assert "Offsets 0 to 7 of topic in" in run(west, "mirror", "status", status=1)
+
+
+def test_what_the_source_has_deleted_before_the_mirror_began_is_no_loss(request):
+    east, west = sites(request)
+    create(east, "in")
+    send(east, "in", range(10))
+    delete_below(east, 8)
+    follow(west, east)
+    assert until(lambda: numbers_in(west, "in") == [8, 9], 30, 0.5)
+    run(west, "mirror", "status")
