@@ -98,6 +98,12 @@ def kill(site):
         node.kill()
 
 
+def stop_follower(site):
+    site.cluster.nodes[2].stop()
+    assert until(lambda: (view := site.watch.view(1)) and view.partitions["in", 0].in_sync == (1,),
+                 60, 0.5)
+
+
 class Application:
     """Commits its offsets of topic `in` in transactions."""
 
@@ -154,9 +160,7 @@ def test_a_failover_refuses_a_point_whose_records_the_source_has_lost(request, o
     create(east, "lone")
     send(east, "in", [0])
     follow(west, east, "--consistent")
-    east.cluster.nodes[2].stop()
-    assert until(lambda: (view := east.watch.view(1)) and view.partitions["in", 0].in_sync == (1,),
-                 60, 0.5)
+    stop_follower(east)
     send(east, "in", range(1, 10))
     commit(east, 10)
     await_new_point(west)
@@ -272,3 +276,17 @@ def test_what_the_source_has_deleted_before_the_mirror_began_is_no_loss(request)
     follow(west, east)
     assert until(lambda: numbers_in(west, "in") == [8, 9], 30, 0.5)
     run(west, "mirror", "status")
+
+
+def test_a_reversal_names_too_few_in_sync_replicas_as_a_cause(request):
+    """Records with acks=1 stay above the high watermark then."""
+    east, west = sites(request, east_nodes=3)
+    create(east, "in", (1, 2), {"min.insync.replicas": "2"})
+    follow(west, east)
+    stop_follower(east)
+    with connect(east) as conn:
+        assert api.produce(conn, "in", batch([b"0"]), acks=1).error == 0
+    reverse = "mirror", "reverse", "west", "--source", west.address(), "--timeout", 8000, "--yes"
+    assert "too few in-sync replicas" in run(east, *reverse, status=1)
+    east.cluster.nodes[2].release()
+    assert until(lambda: numbers_in(west, "in") == [0], 60, 0.5)

@@ -106,7 +106,9 @@ static bool partition_is_ready(struct mirror_task *task, const struct image_topi
                              here != NULL ? here->end : -1};
     enum promotion_wait wait = bounds_promotion_wait(both);
     if (wait == WAIT_SOURCE)
-        return task_problem(task, "The source does not give the end of " PLACE_FMT ".",
+        return task_problem(task,
+                            "The source does not give the end of " PLACE_FMT
+                            ". It may have no leader there, or too few in-sync replicas.",
                             PLACE(topic, i));
     if (wait == WAIT_TRANSACTION)
         return task_problem(task,
