@@ -154,13 +154,15 @@ static int metadata_read(struct creating *k)
 struct copying {
     struct lead lead;
     int32_t leader_epoch; /* in this round's metadata */
+    bool has_new_leader;  /* that epoch has ended */
     struct saved_log *log;
     struct arena arena;
     struct slice rest; /* of the last answer */
 };
 
-/* An answer without records may come while the broker reads from its store. A leader whose log does
- * not continue what was copied counts as one that lacks the offset, so the round is repeated. */
+/* An answer without records may come while the broker reads from its store. A new leader whose log
+ * does not continue what was copied counts as one that lacks the offset, so the round is repeated.
+ * Only a new leader is asked that, because a log whose epochs do not ascend always seems so. */
 static int16_t fetch_once(struct copying *p, int64_t offset, int32_t bytes)
 {
     arena_deinit(&p->arena);
@@ -178,13 +180,18 @@ static int16_t fetch_once(struct copying *p, int64_t offset, int32_t bytes)
     topic.partitions->partition = p->lead.partition;
     topic.partitions->fetch_offset = offset;
     topic.partitions->partition_max_bytes = bytes;
-    if (offset == p->log->end_offset && p->log->manifest.pieces.count > 0)
+    topic.partitions->current_leader_epoch = p->has_new_leader ? -1 : p->leader_epoch;
+    if (p->has_new_leader && offset == p->log->end_offset && p->log->manifest.pieces.count > 0)
         topic.partitions->last_fetched_epoch = p->log->manifest.last_epoch;
     if (!lead_ask(&p->lead, API_FETCH, FETCH_VERSION, &in, &p->arena, &out))
         return ERR_NETWORK_EXCEPTION;
     if (out.error_code != ERR_NONE || out.responses_count != 1 ||
         out.responses->partitions_count != 1)
         return out.error_code ?: ERR_OFFSET_NOT_AVAILABLE; /* a quota */
+    if (out.responses->partitions->error_code == ERR_FENCED_LEADER_EPOCH && !p->has_new_leader) {
+        p->has_new_leader = true;
+        return fetch_once(p, offset, bytes);
+    }
     if (out.responses->partitions->diverging_epoch.end_offset >= 0)
         return ERR_OFFSET_OUT_OF_RANGE;
     p->rest = out.responses->partitions->records.bytes;

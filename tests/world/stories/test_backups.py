@@ -1,5 +1,6 @@
 """A cluster changes while it is backed up."""
 import json
+import shutil
 import subprocess
 
 from commands import run_at
@@ -42,6 +43,26 @@ def test_a_backup_does_not_join_the_logs_before_and_after_an_unclean_election(cl
     assert backup.returncode == 0, said
     run(cluster, "topic", "restore", "t", VAULT, "--as", "back", "--replicas", 1)
     assert keys(cluster, "back") == ["0:common", *(f"{i}:new" for i in range(1, 31))]
+
+
+def test_a_log_whose_leader_epochs_do_not_ascend_is_backed_up(make_cluster):
+    """Topic `t` gets the segment of a topic with a higher epoch. It takes several fetches."""
+    cluster = make_cluster(1)
+    cluster.create_on("old", [1])
+    for _ in range(5):
+        cluster.stop(1)
+        cluster.start(1)
+    for _ in range(20):
+        cluster.write("old", [bytes(900_000)], keys=[b"old"])
+    cluster.create_on("t", [1])
+    cluster.stop(1)
+    for segment in cluster.data(1).glob("old-0/*.log"):
+        shutil.copy(segment, cluster.data(1) / "t-0")
+    cluster.start(1)
+    cluster.write("t", [b"y"], keys=[b"new"])
+    run(cluster, "backup", "create", VAULT)
+    run(cluster, "topic", "restore", "t", VAULT, "--as", "back")
+    assert keys(cluster, "back") == [*(f"{i}:old" for i in range(20)), "20:new"]
 
 
 def test_a_topic_that_was_moving_comes_back_with_the_replicas_of_its_target(make_cluster):
