@@ -2,7 +2,6 @@
 #include "replication/replicas/mirroring.h"
 
 #include "replication/replicas/mending.h"
-#include "replication/replicas/reads/reads.h"
 #include "replication/replicas/replicas_internal.h"
 
 static enum error_code step_run(struct replica *r, bool writes, replica_step *step, void *arg)
@@ -33,15 +32,5 @@ enum error_code replica_mirror(struct replica *r, bool writes, replica_step *ste
     if (lent)
         loan_end(ENTRY(r));
     mutex_unlock(&r->lock);
-    return err;
-}
-
-enum error_code replicas_mirror(struct replicas *rs, struct uuid topic_id, int32_t index,
-                                bool writes, replica_step *step, void *arg)
-{
-    struct replica *r = replicas_find_usable(rs, topic_id, index);
-    enum error_code err =
-        r == NULL ? ERR_REPLICA_NOT_AVAILABLE : replica_mirror(r, writes, step, arg);
-    replica_unref(r);
     return err;
 }

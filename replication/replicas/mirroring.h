@@ -11,7 +11,3 @@ typedef enum error_code replica_step(void *arg, struct partition *p, struct part
  *   ERR_KAFKA_STORAGE_ERROR  the replica is offline, or its disk is full */
 enum error_code replica_mirror(struct replica *r, bool writes, replica_step *step,
                                void *arg) MUST_CHECK;
-/* The same for the replica of this partition.
- *   ERR_REPLICA_NOT_AVAILABLE  this node has no usable one */
-enum error_code replicas_mirror(struct replicas *rs, struct uuid topic_id, int32_t index,
-                                bool writes, replica_step *step, void *arg);

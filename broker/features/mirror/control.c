@@ -9,6 +9,7 @@
 #include "broker/features/mirror/worker.h"
 #include "proto/text/mirror_json.h"
 #include "replication/replicas/mirroring.h"
+#include "replication/replicas/reads/reads.h"
 
 /* A thread for requests, with the task in which they run. */
 struct task_queue {
@@ -243,10 +244,11 @@ static enum error_code epoch_end_step(void *arg, struct partition *p, struct par
 
 static int64_t epoch_end(struct mirror_control *m, const struct mirror_progress_epoch *asked)
 {
+    struct replica *r = replicas_find_usable(m->parts.replicas, asked->topic_id, asked->index);
     struct epoch_end e = {.epoch = asked->epoch};
-    enum error_code err = replicas_mirror(m->parts.replicas, asked->topic_id, asked->index, false,
-                                          epoch_end_step, &e);
-    return err == ERR_NONE ? e.offset : -1;
+    bool leads = r != NULL && replica_mirror(r, false, epoch_end_step, &e) == ERR_NONE;
+    replica_unref(r);
+    return leads ? e.offset : -1;
 }
 
 void mirror_control_progress(struct mirror_control *m, const struct mirror_progress_request *in,

@@ -16,6 +16,7 @@
 #include "coord/quorum/quorum_mirrors.h"
 #include "proto/base/clock.h"
 #include "replication/replicas/mirroring.h"
+#include "replication/replicas/reads/reads.h"
 
 #define ARRIVAL_MS 500
 #define POLL_US    50000
@@ -235,6 +236,15 @@ static enum error_code start_step(void *arg, struct partition *p, struct partiti
     return ERR_NONE;
 }
 
+static bool start_pass(struct mirror_task *task, struct uuid topic_id, int32_t index,
+                       int64_t offset)
+{
+    struct replica *r = replicas_find_usable(task->parts->replicas, topic_id, index);
+    bool passed = r != NULL && replica_mirror(r, false, start_step, &offset) == ERR_NONE;
+    replica_unref(r);
+    return passed;
+}
+
 void failover_point_pass_starts(struct mirror_task *task)
 {
     bool keeps = !slice_is_null(mirror_setting(task->mirror, MIRROR_CONSISTENT));
@@ -245,10 +255,8 @@ void failover_point_pass_starts(struct mirror_task *task)
         const struct image_topic *topic = image_find_topic_by_id(task->img, t->topic_id);
         for (int32_t i = 0; topic_is_mirrored(topic) && i < t->partitions_count; i++) {
             const struct image_partition *p = image_find_partition(topic, i);
-            int64_t start = t->partitions[i].start_offset;
             if (p != NULL && p->leader == task->parts->self->id)
-                (void)replicas_mirror(task->parts->replicas, t->topic_id, i, false, start_step,
-                                      &start);
+                (void)start_pass(task, t->topic_id, i, t->partitions[i].start_offset);
         }
     }
 }

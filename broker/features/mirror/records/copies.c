@@ -141,7 +141,11 @@ void copy_heard(struct copy *c, int64_t end, int64_t told_ms)
 enum error_code copy_step(const struct mirrors *ms, const struct fetcher_key *key, bool writes,
                           replica_step *step, void *arg)
 {
-    return replicas_mirror(ms->parts.replicas, key->topic_id, key->index, writes, step, arg);
+    struct replica *r = replicas_find_usable(ms->parts.replicas, key->topic_id, key->index);
+    enum error_code err =
+        r == NULL ? ERR_REPLICA_NOT_AVAILABLE : replica_mirror(r, writes, step, arg);
+    replica_unref(r);
+    return err;
 }
 
 /* --- Commands. They are not waited for: a copy that still needs one asks again --- */
