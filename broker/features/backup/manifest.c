@@ -64,7 +64,7 @@ int64_t manifest_bytes(const struct manifest *m)
 const char *manifest_lack_text(enum manifest_lack lack)
 {
     static const char *const TEXTS[] = {
-        [LACK_OFFLINE] = "had no leader",
+        [LACK_OFFLINE] = "had no leader, or none that could tell its end",
         [LACK_UNREADABLE] = "could not be read",
         [LACK_HIDDEN] = "was being deleted, or this user may not describe it",
         [LACK_OVERTAKEN] = "deleted records faster than they were read",
