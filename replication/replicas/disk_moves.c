@@ -43,6 +43,7 @@ struct move {
     struct partition *copy;  /* mover's thread only */
     struct buffer piece;     /* mover's thread only */
     struct buffer producers; /* mover's thread only: a snapshot that comes with the piece */
+    int64_t first_offset;    /* mover's thread only: the offset of that snapshot */
     int64_t producers_at;    /* mover's thread only: the copy's truncations when it got one */
     int64_t started_ms;      /* constant */
     struct history history;  /* constant: the replica's, before the copy began */
@@ -246,11 +247,28 @@ static bool lacks_producers(const struct move *move)
            move->producers_at != log_truncations(copy);
 }
 
-static int take_producers(struct move *move)
+/* The log's start may be inside a batch. The copy then begins with the whole batch. */
+static enum error_code ask_for_producers(struct log *log, struct move *move)
+{
+    struct batch_header first;
+    int64_t end = log_end_offset(move->copy->log);
+    int found = log_find_header(log, end, &first);
+    if (found < 0)
+        return ERR_KAFKA_STORAGE_ERROR;
+    move->first_offset = found > 0 ? MIN(first.base_offset, end) : end;
+    log_tail_producers(log, move->first_offset, &move->producers);
+    return ERR_NONE;
+}
+
+/* Puts the empty copy where its first batch begins, so that the batch does not empty it again. */
+static int take_producers(struct move *move, struct partition_effects *fx)
 {
     struct log *copy = move->copy->log;
+    struct cut cut = {CUT_WITHIN_BATCH, .empties = true, .start_offset = move->first_offset};
     if (move->producers.size == 0)
         return 0;
+    if (cut.start_offset < log_end_offset(copy) && partition_cut(move->copy, &cut, fx) != ERR_NONE)
+        return log_met_full_disk(copy) ? -ENOSPC : -EIO;
     int err = log_tail_take_producers(copy, buffer_slice(&move->producers), clock_wall_ms());
     if (err == 0)
         move->producers_at = log_truncations(copy);
@@ -275,7 +293,7 @@ static bool ask(struct replica_entry *e, struct move *move, struct piece *out) H
         out->err = ERR_OFFSET_OUT_OF_RANGE;
     buffer_clear(&move->producers);
     if (out->err == ERR_NONE && !out->read.diverging && lacks_producers(move))
-        log_tail_producers(p->log, log_end_offset(copy), &move->producers);
+        out->err = ask_for_producers(p->log, move);
     return true;
 }
 
@@ -310,7 +328,7 @@ static int64_t take(struct move *move, const struct piece *piece, int err)
                                  piece->read.diverging ? piece->read.diverging_epoch : -1,
                              .diverging_end_offset = piece->read.diverging_end_offset};
     if (err == 0 && code == ERR_NONE)
-        err = take_producers(move);
+        err = take_producers(move, &fx);
     if (err == 0 && code == ERR_NONE)
         code = partition_fetched(copy, &answer, clock_wall_ms(), &fx);
     if (err == 0 && code != ERR_NONE)

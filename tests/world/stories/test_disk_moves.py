@@ -1,10 +1,11 @@
-"""A move between two disks of a node, when the new one is too small."""
+"""A move between two disks of a node, mostly when the new one is too small."""
 import json
 import time
 
 import pytest
 from commands import run_at
 from millrace_cluster import until
+from raw import api, records
 
 MIB = 1 << 20
 SLOW_COPIES = pytest.mark.parametrize(
@@ -129,3 +130,16 @@ def test_a_repeated_plan_needs_room_only_for_what_is_not_copied(cluster):
     assert again.returncode == 0 and "room" not in again.stderr
     leave_room(cluster, 4 * MIB)
     assert "until there is room" in move(cluster, disks={"a": 1}).stderr
+
+
+@pytest.mark.parametrize("start", [1, 2, 3, 4])
+def test_a_move_keeps_the_producers_wherever_records_were_deleted(cluster, start):
+    cluster.create_on("small", [1], min_insync_replicas="1")
+    batches = [records.batch([b"a", b"b"], producer=(producer, 0, 0)) for producer in (7, 8)]
+    with cluster.connect(1) as conn:
+        assert [api.produce(conn, "small", batch).base_offset for batch in batches] == [0, 2]
+        assert api.delete_records(conn, "small", start) == (start, 0)
+        assert move(cluster, disks={"small": 0}).returncode == 0
+        until(lambda: "moved a replica" in cluster.log(1), what="the move")
+        assert [api.produce(conn, "small", batch).base_offset for batch in batches] == [0, 2]
+        assert api.list_offsets(conn, "small", -2).offset == start
