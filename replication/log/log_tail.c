@@ -10,11 +10,12 @@ void log_tail_producers(const struct log *log, int64_t offset, struct buffer *ou
     struct producers below = {0};
     MAP_FOR_EACH (entry, &log->producers.by_id) {
         struct producer p = *(const struct producer *)entry->value;
-        if (p.batches_count > 0 && p.batches[0].base_offset >= offset)
+        if (p.txn_first_offset >= offset)
+            p.txn_first_offset = -1;
+        if (p.txn_first_offset < 0 && p.batches_count > 0 && p.batches[0].base_offset >= offset)
             continue; /* the copy learns all of it from the batches */
         while (p.batches_count > 0 && p.batches[p.batches_count - 1].base_offset >= offset)
             p.batches_count--;
-        p.txn_first_offset = -1;
         struct producer *copy = mem_alloc(sizeof(*copy));
         *copy = p;
         map_put(&below.by_id, MAP_KEY(p.id), copy);

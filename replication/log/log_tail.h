@@ -4,8 +4,8 @@
 #include "replication/log/log.h"
 
 /* Appends a snapshot of the producers, without their batches from `offset` on. That is all that a
- * log needs which begins at `offset` and copies the rest. No transaction is open in it, so `offset`
- * must not be above the last stable offset. */
+ * log needs which begins at `offset` and copies the rest. A transaction is open in it if it began
+ * below `offset` and is still open. Only DeleteRecords lets a log begin inside such a one. */
 void log_tail_producers(const struct log *log, int64_t offset, struct buffer *out);
 /* Like log_truncate_fully(), with that snapshot. `offset` is above the log's end. */
 enum error_code log_tail_begin(struct log *log, int64_t offset, struct slice producers,

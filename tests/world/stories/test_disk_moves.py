@@ -7,6 +7,8 @@ from commands import run_at
 from millrace_cluster import until
 from raw import api, records
 
+import txn
+
 MIB = 1 << 20
 SLOW_COPIES = pytest.mark.parametrize(
     "settings", [{"replica_alter_log_dirs_io_max_bytes_per_second": 1_000_000}])
@@ -143,3 +145,21 @@ def test_a_move_keeps_the_producers_wherever_records_were_deleted(cluster, start
         until(lambda: "moved a replica" in cluster.log(1), what="the move")
         assert [api.produce(conn, "small", batch).base_offset for batch in batches] == [0, 2]
         assert api.list_offsets(conn, "small", -2).offset == start
+
+
+@pytest.mark.parametrize("later_batches", [0, 5])
+def test_a_transaction_stays_open_although_its_first_batch_is_deleted(cluster, later_batches):
+    with txn.Raw(cluster, "open") as unfinished, cluster.connect(1) as conn:
+        unfinished.add("orders")
+        assert unfinished.produce("orders", b"deleted").base_offset == 20
+        cluster.write("orders", [b"plain"])
+        for _ in range(later_batches):
+            assert unfinished.produce("orders", b"aborted").error == 0
+        assert api.delete_records(conn, "orders", 21) == (21, 0)
+        assert txn.state_of(cluster, "orders").stable == 21
+        assert move(cluster).returncode == 0
+        until(lambda: "moved a replica" in cluster.log(1), what="the move")
+        assert txn.state_of(cluster, "orders").stable == 21
+        assert unfinished.end(commit=False) == 0
+    until(lambda: txn.is_settled(cluster, "orders"), what="the marker")
+    assert txn.read_all(cluster, "orders", 1)[0] == ["plain"]
