@@ -12,7 +12,6 @@
 #include <errno.h>
 
 #include "proto/base/logging.h"
-#include "replication/log/log_parts.h"
 #include "replication/partition/partition_tier.h"
 #include "replication/tier/job_internal.h"
 
@@ -29,17 +28,6 @@ static int64_t lowest_start(const struct partition *p)
     FOR_EACH (f, p->followers, p->state.replicas_count)
         start = MIN(start, disk_start(p, f));
     return start;
-}
-
-/* How far local.retention.* would empty this disk now. It would roll an expired active segment. */
-static int64_t due_end(const struct partition *p, struct log_limits limits, struct age age)
-{
-    const struct segment *active = log_active_segment(p->log);
-    limits.ms = age.expires ? limits.ms : -1;
-    int64_t end = log_due_end(p->log, limits, age.ms);
-    bool all = limits.ms >= 0 && MAX(end, log_start_offset(p->log)) >= active->base_offset &&
-               (active->size == 0 || age.ms - segment_newest_ms(active) > limits.ms);
-    return all ? log_end_offset(p->log) : end;
 }
 
 /* The highest start of a disk that is not above `bound`. */
@@ -82,9 +70,11 @@ static bool order_copy(struct partition *p)
 int leave_run(struct job *job)
 {
     struct log_limits limits = log_local_limits(&job->config);
+    struct age age = job->options->age;
     struct partition_tier next = job->head;
     int64_t kept_end = 0;
     int err = limits.ms >= 0 || limits.bytes >= 0 ? expire_first_kept(job, limits, &kept_end) : 0;
+    limits.ms = age.expires ? limits.ms : -1;
     bool commits = false;
     mutex_lock(&job->r->lock);
     struct partition *p = job_partition(job);
@@ -92,7 +82,7 @@ int leave_run(struct job *job)
         bool whole = log_start_offset(p->log) <= p->tier.start_offset;
         /* Segments end anywhere, so a disk may begin inside the first object that is kept. */
         int64_t expired_end =
-            MIN(kept_end - 1, MAX(lowest_start(p), due_end(p, limits, job->options->age)));
+            MIN(kept_end - 1, MAX(lowest_start(p), log_due_end(p->log, limits, age.ms, true)));
         int64_t bound = MAX(expired_end, job->index.compaction.cleaned_offset);
         next.start_offset = next_start(p, MIN(bound, job->held_offset));
         if (next.start_offset >= next.end_offset || (whole && all_are_whole(p)))

@@ -124,7 +124,7 @@ bool read_back_is_due(struct tier_work *work, struct partition *p,
     struct log_limits limits = log_local_limits(&p->config.log);
     bool enabled = p->config.log.tier.enabled;
     limits.ms = options->age.expires ? limits.ms : -1;
-    proof->due_end = enabled ? log_due_end(p->log, limits, options->age.ms) : 0;
+    proof->due_end = enabled ? log_due_end(p->log, limits, options->age.ms, false) : 0;
     proof->read_end = MIN(proof->read_end, proof->due_end); /* it is not kept for later */
     if (!enabled || partition_tier_is_first_copy(p) || partition_tier_is_unchecked(p))
         return false;

@@ -49,28 +49,37 @@ static int64_t age_of(const struct log *log, const struct segment *seg, int64_t 
            (log->config.tier.enabled && newest_ms > now_ms ? segment_written_ms(seg) : newest_ms);
 }
 
+static bool is_expired(const struct log *log, const struct segment *seg, int64_t now_ms,
+                       struct log_limits limits)
+{
+    return limits.ms >= 0 && age_of(log, seg, now_ms) > limits.ms;
+}
+
 static const char *reason_to_go(const struct log *log, const struct segment *seg, int64_t now_ms,
                                 int64_t size_bytes, struct log_limits limits)
 {
     if (seg->end_offset <= log->start_offset)
         return "start";
-    if (limits.ms >= 0 && age_of(log, seg, now_ms) > limits.ms)
+    if (is_expired(log, seg, now_ms, limits))
         return "time";
     if (limits.bytes >= 0 && size_bytes - seg->size >= limits.bytes)
         return "size";
     return NULL;
 }
 
-int64_t log_due_end(const struct log *log, struct log_limits limits, int64_t now_ms)
+int64_t log_due_end(const struct log *log, struct log_limits limits, int64_t now_ms, bool rolls)
 {
     int64_t end_offset = 0, size_bytes = limits.bytes >= 0 ? log_size_bytes(log) : 0;
     FOR_EACH (seg, log->segments.items, log->segments.count - 1) {
         if (reason_to_go(log, *seg, now_ms, size_bytes, limits) == NULL)
-            break;
+            return end_offset;
         size_bytes -= (*seg)->size;
         end_offset = (*seg)->end_offset;
     }
-    return end_offset;
+    const struct segment *active = log_active(log);
+    bool all =
+        rolls && (active->size == 0 ? limits.ms >= 0 : is_expired(log, active, now_ms, limits));
+    return all ? active->end_offset : end_offset;
 }
 
 /* Begins a new segment if segment.ms has passed, or if all records of the active one are past
@@ -83,8 +92,7 @@ static void roll_if_old(struct log *log, int64_t now_ms)
     int64_t since = active->created_ms;
     if (active->first_timestamp >= 0 && active->first_timestamp < since)
         since = active->first_timestamp;
-    int64_t limit_ms = limits_of(&log->config).ms;
-    bool expired = limit_ms >= 0 && age_of(log, active, now_ms) > limit_ms;
+    bool expired = is_expired(log, active, now_ms, limits_of(&log->config));
     int64_t age_ms = log_segment_age_max_ms(log);
     if (log->config.compact_enabled) /* the active segment is never compacted */
         age_ms = MIN(age_ms, log->config.max_compaction_lag_ms);
