@@ -342,8 +342,8 @@ struct log_limits {
 };
 /* local.retention.*, as far as it keeps less than retention.* does. */
 struct log_limits log_local_limits(const struct log_config *config);
-/* The end of the closed segments that these limits would delete; 0: there are none. With `rolls`,
- * the active segment counts too, which log_retain() closes when it has expired. */
+/* These limits keep no record below this offset, also none that the log lacks. It may be 0. With
+ * `rolls`, the active segment counts too, which log_retain() closes when it has expired. */
 int64_t log_due_end(const struct log *log, struct log_limits limits, int64_t now_ms, bool rolls);
 /* Removes the files of segments that were deleted file_delete_delay_ms ago. */
 void log_remove_deleted(struct log *log, int64_t now_ms);

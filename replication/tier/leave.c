@@ -5,7 +5,7 @@
  *
  * 1. What local.retention.* or compaction has taken from a disk is deleted, unless it is held. A
  *    disk's start does not prove that, because a new replica leaves out what the store has. So a
- *    record that another disk still has goes only if the leader's segments are due that far.
+ *    record that another disk still has goes only if the leader's retention would not keep it.
  * 2. A follower that has left out more copies the log anew, if the leader has all of it.
  * 3. When each replica has what the head names, the head is emptied.
  */

@@ -69,7 +69,10 @@ static const char *reason_to_go(const struct log *log, const struct segment *seg
 
 int64_t log_due_end(const struct log *log, struct log_limits limits, int64_t now_ms, bool rolls)
 {
-    int64_t end_offset = 0, size_bytes = limits.bytes >= 0 ? log_size_bytes(log) : 0;
+    int64_t size_bytes = limits.bytes >= 0 ? log_size_bytes(log) : 0;
+    /* A log that has enough bytes would not keep any segment before its first one. */
+    bool has_enough = limits.bytes >= 0 && size_bytes >= limits.bytes;
+    int64_t end_offset = has_enough ? log_first_base_offset(log) : 0;
     FOR_EACH (seg, log->segments.items, log->segments.count - 1) {
         if (reason_to_go(log, *seg, now_ms, size_bytes, limits) == NULL)
             return end_offset;

@@ -87,6 +87,29 @@ def test_switching_off_gives_up_what_the_leader_lacks_once_its_segment_is_due(ma
     assert tier.offset(topic, EARLIEST).offset == leader_start
 
 
+@pytest.mark.parametrize("leader", [1, 2])
+def test_an_idle_topic_with_only_a_size_limit_leaves_the_store(make_cluster, leader):
+    """Node 2 was added later, so its segments end at other offsets than those of node 1."""
+    cluster, tier = start(make_cluster, 3)
+    topic = cluster.create_on("orders", [1], remote_storage_enable="true", retention_ms="-1",
+                              local_retention_bytes="1500000", segment_bytes=str(1 << 20),
+                              min_insync_replicas="1")
+    tier.fill(topic, 500)
+    tier.await_uploaded(topic, 500)
+    write_for(tier, topic, 10)
+    reassign(cluster, topic, [1, 2])
+    cluster.await_isr(topic, 2)
+    elect(cluster, topic, [leader, 3 - leader])
+    tier.fill(topic, 3700)
+    time.sleep(30)
+    starts = tier.disk_starts(topic)[:2]
+    assert 1000 < min(starts) < max(starts)
+    millrace(cluster, "config", "set", "topic", topic, "remote.storage.enable=false",
+             "remote.log.delete.on.disable=true")
+    until(lambda: not tier.keys(topic), 120, "an empty store")
+    assert tier.offset(topic, EARLIEST).offset == starts[leader - 1]
+
+
 def test_a_new_replica_needs_no_store_during_the_first_copy_of_a_compacted_log(make_cluster):
     cluster, tier = start(make_cluster, 3, remote_log_manager_copy_max_bytes_per_second=10000)
     topic = cluster.create_on("orders", [1, 2], cleanup_policy="compact,delete")
