@@ -1,6 +1,7 @@
 """The Cluster of tests/lib, inside a world: for stories/ and tests/bench/stepping."""
 import gc
 import itertools
+import random
 import re
 import shutil
 import subprocess
@@ -9,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import model
+import power
 from hardware import Hardware
 from millrace_cluster import Cluster, ScriptFailed, until
 from model import MODEL, ROOT, SECOND, Process
@@ -186,9 +188,19 @@ class Simulated(Cluster):
     def disk(self, node: int, disk: int = 0) -> model.Disk:
         return MODEL.hosts[node].disks[disk]
 
-    def fill(self, node: int, is_full: bool = True) -> None:
-        """Another program takes all free space of the node's first disk, or gives it back."""
-        self.disk(node).capacity_bytes = self.disk(node).used_bytes if is_full else 1 << 40
+    def fill(self, node: int, is_full: bool = True, disk: int = 0) -> None:
+        """Another program takes all free space of one of the node's disks, or gives it back."""
+        filled = self.disk(node, disk)
+        filled.capacity_bytes = filled.used_bytes if is_full else 1 << 40
+
+    def cut_power(self, node: int) -> None:
+        """Kills the node. Its disks with `notes_changes` lose what no sync covers."""
+        self.kill(node)
+        rng = random.Random(MODEL.trace)
+        for number, disk in enumerate(MODEL.hosts[node].disks):
+            folder = model.disk_folder(node, number)
+            power.cut(folder, model.changes_of(disk), model.KEPT, rng)
+            model.recount(folder)
 
     def set_clock(self, node: int, ahead_s: float) -> None:
         MODEL.hosts[node].wall_ahead_ns = model.WALL_AHEAD_NS + int(ahead_s * SECOND)

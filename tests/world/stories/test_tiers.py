@@ -1,4 +1,5 @@
 """Tiered topics, when replicas are added or moved, and when disks or the store fail."""
+import contextlib
 import time
 
 import pytest
@@ -185,6 +186,23 @@ def test_a_move_between_disks_keeps_open_and_aborted_transactions(make_cluster, 
     assert txn.read_all(cluster, topic, 1)[0] == ["plain"]
 
 
+@contextlib.contextmanager
+def first_folder_failed(cluster, topic):
+    """A write to `topic` makes the node notice it. The node restarts with the mended folder."""
+    first = cluster.data(1, 0)
+    dead = first.rename(first.with_name("dead"))
+    first.touch()
+    cluster.disk(1, 0).failing_syncs = 1 << 30
+    with cluster.connect(1) as conn:
+        assert api.produce(conn, topic, records.batch([b"x"])).error != 0
+    yield
+    cluster.kill(1)
+    cluster.disk(1, 0).failing_syncs = 0
+    first.unlink()
+    dead.rename(first)
+    cluster.start(1)
+
+
 def test_the_store_is_read_after_the_log_folder_with_the_cache_has_failed(make_cluster):
     cluster, tier = start(make_cluster, 1, disks=2)
     topics = [tier.create_topic(name, replicas=1) for name in ("a", "b")]
@@ -192,19 +210,8 @@ def test_the_store_is_read_after_the_log_folder_with_the_cache_has_failed(make_c
     tier.fill(kept, 100)
     tier.await_only_in_store(kept, 100)
     cached = tier.fetch(kept, 0, max_bytes=1).records
-    first = cluster.data(1, 0)
-    dead = first.rename(first.with_name("dead"))
-    first.touch()
-    cluster.disk(1, 0).failing_syncs = 1 << 30
-    with cluster.connect(1) as conn:
-        assert api.produce(conn, lost, records.batch([b"x"])).error != 0
-    until(lambda: tier.fetch(kept, 95).records, what="records that were not in the cache")
-    until(lambda: tier.fetch(kept, 0, max_bytes=1).records == cached, what="the cached records")
-    assert "the store fails" not in run_at(cluster.bootstrap(), "doctor").stdout
-
-    cluster.kill(1)
-    cluster.disk(1, 0).failing_syncs = 0
-    first.unlink()
-    dead.rename(first)
-    cluster.start(1)
+    with first_folder_failed(cluster, lost):
+        until(lambda: tier.fetch(kept, 95).records, what="records that were not in the cache")
+        until(lambda: tier.fetch(kept, 0, max_bytes=1).records == cached, what="the cached records")
+        assert "the store fails" not in run_at(cluster.bootstrap(), "doctor").stdout
     assert not (cluster.data(1, 1) / "tier-cache").exists()
