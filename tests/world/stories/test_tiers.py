@@ -6,8 +6,10 @@ import pytest
 from commands import run_at
 from millrace_cluster import until
 from model import ROOT
-from raw import admin, api, records
+from raw import admin, api, groups, records
+from raw.wire import Closed
 from tiers import FIRST_PENDING, Tier, tier_settings
+from waiting import Late
 
 import txn
 
@@ -215,3 +217,45 @@ def test_the_store_is_read_after_the_log_folder_with_the_cache_has_failed(make_c
         until(lambda: tier.fetch(kept, 0, max_bytes=1).records == cached, what="the cached records")
         assert "the store fails" not in run_at(cluster.bootstrap(), "doctor").stdout
     assert not (cluster.data(1, 1) / "tier-cache").exists()
+
+
+def use_up_reserves(cluster, topic):
+    """A group commits until the metadata log has taken nothing for a minute."""
+    stored_at = time.monotonic()
+    while time.monotonic() < stored_at + 60:
+        with contextlib.suppress(Late, Closed), cluster.connect(cluster.coordinator("g")) as conn:
+            if groups.offset_commit(conn, "g", topic, 0, text="x" * 30_000) == 0:
+                stored_at = time.monotonic()
+                continue
+        time.sleep(5)
+
+
+@pytest.mark.parametrize("count", [1, 3])
+@pytest.mark.parametrize("has_uploaded", [True, False])
+def test_full_disks_without_reserves_empty_when_the_store_is_back(make_cluster, count,
+                                                                  has_uploaded):
+    """Deleting what was uploaded before needs no metadata. Otherwise the operator makes room."""
+    cluster, tier = start(make_cluster, count, remote_storage_object_bytes=1 << 20,
+                          remote_storage_chunk_bytes=1 << 19, offset_metadata_max_bytes=32_000)
+    topic = tier.create_topic("orders", replicas=count, segment_bytes=str(1 << 20),
+                              local_retention_ms="30000")
+
+    def write(batches):
+        for _ in range(batches):
+            cluster.write(topic, [bytes(900_000)])
+
+    uploaded = 20 if has_uploaded else 1
+    write(uploaded)
+    tier.await_uploaded(topic, uploaded)
+    with tier.store_gone():
+        write(70 - uploaded)
+        for node in cluster.ids():
+            cluster.fill(node)
+        with cluster.connect(cluster.leader(topic)) as conn:
+            assert api.produce(conn, topic, records.batch([bytes(900_000)])).error != 0
+        use_up_reserves(cluster, topic)
+    if not has_uploaded:
+        for node in cluster.ids():
+            cluster.disk(node).capacity_bytes += 16 << 20
+    until(lambda: tier.disk_starts(topic) == [70] * count, 120, "empty disks")
+    until(lambda: write(1) is None, 60, "a write", passing=AssertionError)
