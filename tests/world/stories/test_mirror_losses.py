@@ -150,16 +150,15 @@ def test_a_promotion_waits_for_offsets_that_are_in_a_transaction(request):
     assert committed(west) == 8
 
 
-@pytest.mark.parametrize("others", [0, 12])
-def test_a_failover_refuses_a_point_whose_records_the_source_has_lost(request, others):
-    """The source may write other records at their offsets. Topic `lone` has no leader after the
-    election, so no newer point is taken."""
-    east, west = sites(request, east_nodes=3)
+def copy_that_has_cut_its_point(request, west_nodes=1):
+    """The point has the records 0 to 9, and the copy only the first. Topic `lone` has no leader
+    after the election, so no newer point is taken."""
+    east, west = sites(request, 3, west_nodes)
     create(east, "in", (1, 2), {"min.insync.replicas": "1",
                                 "unclean.leader.election.enable": "true"})
     create(east, "lone")
     send(east, "in", [0])
-    follow(west, east, "--consistent")
+    follow(west, east, "--consistent", "--replicas", 1)
     stop_follower(east)
     send(east, "in", range(1, 10))
     commit(east, 10)
@@ -167,6 +166,13 @@ def test_a_failover_refuses_a_point_whose_records_the_source_has_lost(request, o
     east.cluster.nodes[1].kill()
     east.cluster.nodes[2].release()
     assert until(lambda: numbers_in(west, "in") == [0], 60, 0.5)
+    return east, west
+
+
+@pytest.mark.parametrize("others", [0, 12])
+def test_a_failover_refuses_a_point_whose_records_the_source_has_lost(request, others):
+    """The source may write other records at their offsets."""
+    east, west = copy_that_has_cut_its_point(request)
     send(east, "in", range(100, 100 + others), node=2)
     assert until(lambda: len(numbers_in(west, "in")) == 1 + others, 30, 0.5)
     kill(east)
@@ -174,6 +180,40 @@ def test_a_failover_refuses_a_point_whose_records_the_source_has_lost(request, o
     assert "offsets 1 to 9 of topic in" in refusal
     run(west, "mirror", "failover", "east", "--yes")
     assert committed(west) <= len(numbers_in(west, "in")) == 1 + others
+
+
+def kill_leader(site, topic):
+    """Returns the node, which has the only replica."""
+    site.await_whole()
+    node = site.cluster.nodes[site.watch.latest.partitions[topic, 0].leader]
+    node.kill()
+    other = next(number for number in site.cluster.members if number != node.id)
+    assert until(lambda: (view := site.watch.view(other)) and view.partitions[topic, 0].leader < 0,
+                 60, 0.5)
+    return node
+
+
+def test_a_failover_refuses_a_point_that_it_cannot_check(request):
+    east, west = copy_that_has_cut_its_point(request, west_nodes=3)
+    kill(east)
+    leader = kill_leader(west, "in")
+    failover = "mirror", "failover", "east", "--consistent", "--yes"
+    assert "in, partition 0, has no leader" in run(west, *failover, status=1)
+    leader.release()
+    west.await_whole()
+    assert "offsets 1 to 9 of topic in" in run(west, *failover, status=1)
+
+
+def test_a_failover_checks_only_the_topics_that_it_names(request):
+    east, west = sites(request, west_nodes=3)
+    for topic in "in", "other":
+        create(east, topic)
+        send(east, topic, [0])
+    follow(west, east, "--consistent", "--replicas", 1)
+    await_new_point(west)
+    kill(east)
+    kill_leader(west, "other")
+    run(west, "mirror", "failover", "east", "in", "--consistent", "--yes")
 
 
 def delete_below(site, offset):

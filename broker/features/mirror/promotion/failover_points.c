@@ -287,36 +287,53 @@ const struct mirror_facts_response *failover_point_read(struct mirror_task *task
     return point;
 }
 
+/* `t` is NULL if the topic is newer than the point. */
 static bool topic_check(struct mirror_task *task, const struct image_topic *topic,
                         const struct mirror_facts_topic *t, const struct progress *progress)
 {
     struct command_mirror_end *ends =
         TASK_ARRAY(task, struct command_mirror_end, topic->partitions_count);
     for (int32_t i = 0; i < topic->partitions_count; i++) {
-        const struct mirror_facts_partition *p = i < t->partitions_count ? &t->partitions[i] : NULL;
+        const struct mirror_facts_partition *p =
+            t != NULL && i < t->partitions_count ? &t->partitions[i] : NULL;
         ends[i].offset = p != NULL ? p->end_offset : 0;
         ends[i].epoch = p != NULL ? p->end_epoch : -1;
     }
     const int64_t *kept = cuts_find(task, topic, ends, progress);
-    for (int32_t i = 0; i < topic->partitions_count; i++)
-        if (kept[i] >= 0 && kept[i] < ends[i].offset)
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        if (kept[i] < 0)
+            return task_problem(task,
+                                "Topic " SLICE_FMT
+                                ", partition %d, has no leader here that answers, so the failover "
+                                "point cannot be checked. Try again when it has one, name only "
+                                "the other topics, or fail over without --consistent.",
+                                SLICE_ARG(topic->name), i);
+        if (kept[i] < ends[i].offset)
             return task_problem(task,
                                 "The failover point needs offsets %lld to %lld of topic " SLICE_FMT
                                 ", partition %d, and this copy no longer has those records. Fail "
                                 "over without --consistent.",
                                 (long long)kept[i], (long long)ends[i].offset - 1,
                                 SLICE_ARG(topic->name), i);
+    }
     return true;
 }
 
 bool failover_point_check(struct mirror_task *task, const struct mirror_facts_response *point,
+                          const struct image_topic **topics, int32_t count,
                           const struct progress *progress)
 {
+    struct map by_id = {0};
     bool whole = true;
-    FOR_EACH (t, point->topics, point->topics_count) {
-        const struct image_topic *topic = image_find_topic_by_id(task->img, t->topic_id);
-        whole = whole && (topic == NULL || topic_check(task, topic, t, progress));
+    FOR_EACH (t, point->topics, point->topics_count)
+        map_put(&by_id, MAP_KEY(t->topic_id), t);
+    for (int32_t i = 0; whole && i < count; i++) {
+        /* `progress` has the leaders of the task's present image. */
+        const struct image_topic *topic = image_find_topic_by_id(task->img, topics[i]->id);
+        whole = topic == NULL ||
+                topic_check(task, topic, map_find(&by_id, MAP_KEY(topic->id)), progress);
     }
+    map_deinit(&by_id);
     return whole;
 }
 

@@ -32,8 +32,10 @@ const struct mirror_facts_response *failover_point_read(struct mirror_task *task
 void failover_point_pass_starts(struct mirror_task *task);
 /* Says how old the stored point is, if the mirror keeps one. */
 void failover_point_tell(struct mirror_task *task);
-/* Returns false after a problem if a leader in `progress` lacks records of the point. */
+/* Returns false after a problem, unless each partition of these topics has a leader in `progress`
+ * that has the records of the point. */
 bool failover_point_check(struct mirror_task *task, const struct mirror_facts_response *point,
+                          const struct image_topic **topics, int32_t count,
                           const struct progress *progress);
 /* Where these topics end in it, in their order. One that is left out has no ends. */
 struct command_mirrored *failover_point_cuts(struct mirror_task *task,
