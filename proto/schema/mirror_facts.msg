@@ -49,13 +49,16 @@ response
     salt          bytes
     stored_key    bytes
     server_key    bytes
-  taken_ms        int64    tag=10  # this and the next two are only in a stored point
-  heard_ms        int64    tag=11  # the source still answered then
+  taken_ms        int64    tag=10  # this and the next three are only in a stored point
+  heard_ms        int64    tag=11  # taken_ms plus its age when the source last answered
   queues          []queue  tag=12
     group         string
     topic_id      uuid
     partition     int32
     start_offset  int64
+  clocks          []clock  tag=13  # each broker's monotonic clock when the point was taken
+    incarnation   uuid
+    monotonic_ms  int64
   has_schemas     bool       tag=20  # the next three are filled
   highest_id      int32      tag=21
   schemas_source  string     tag=22  # the id of the cluster that the registry follows

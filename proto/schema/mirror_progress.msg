@@ -34,3 +34,5 @@ response
     why                string
     leader_epoch       int32             tag=10 default=-1  # in which all this was read
   epoch_ends           []int64           tag=10  # one for each of `epochs`; -1: not led here
+  incarnation          uuid              tag=11  # of the process that has this clock
+  monotonic_ms         int64             tag=12

@@ -7,6 +7,7 @@
 #include "broker/features/mirror/actions.h"
 #include "broker/features/mirror/task/pair.h"
 #include "broker/features/mirror/worker.h"
+#include "proto/base/clock.h"
 #include "proto/text/mirror_json.h"
 #include "replication/replicas/mirroring.h"
 #include "replication/replicas/reads/reads.h"
@@ -258,6 +259,8 @@ void mirror_control_progress(struct mirror_control *m, const struct mirror_progr
     struct map topics = {0};
     int32_t count = 0;
     mirror_progress_response_init(out);
+    out->incarnation = m->parts.self->incarnation;
+    out->monotonic_ms = clock_monotonic_ms();
     mutex_lock(&m->lock);
     struct mirror_workers *c = workers_find(m, in->mirror);
     if (c != NULL)

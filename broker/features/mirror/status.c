@@ -133,7 +133,7 @@ static void progress_describe(struct mirror_task *task, const struct image_topic
     out->offsets_age_ms =
         task_copies(task, "groups") && pair_uses_source(role) ? progress.offsets_age_ms : -1;
     if (role == ROLE_FOLLOWING)
-        failover_point_tell(task);
+        failover_point_tell(task, &progress);
     if (role == ROLE_FAILED_OVER)
         task_note(task, "This cluster has taken over. Keep the mirror until millrace mirror "
                         "failback, so that its options pass on.");

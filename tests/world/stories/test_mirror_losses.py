@@ -1,12 +1,13 @@
 """What a copy has when it takes over, and what it says of the rest."""
 import math
 import re
+import time
 from dataclasses import replace
 
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from model import MODEL
+from model import MODEL, SECOND
 from nodes import Programs
 from raw import api
 from raw.records import batch
@@ -293,6 +294,55 @@ def test_a_point_does_not_grow_too_old_while_the_source_is_down(request):
     kill(east)
     assert until(lambda: 70 < point_age_s(west) < math.inf, 100, 1)
     assert "goes back by 1" in run(west, "mirror", "failover", "east", "--consistent", "--yes")
+
+
+def copy_with_a_held_point(request):
+    east, west = sites(request)
+    for topic in "in", "other":
+        create(east, topic)
+    follow(west, east, "--consistent")
+    await_new_point(west)
+    run(west, "mirror", "pause", "east", "other")
+    return east, west
+
+
+def expect_age(east, west, age_s):
+    """Record 1 comes after the point. Then the source is lost, and the point has this age."""
+    send(east, "in", [1])
+    assert until(lambda: 1 in numbers_in(west, "in"), 10, 0.5)
+    kill(east)
+    failover = "mirror", "failover", "east", "--consistent", "--yes", "--max-age"
+    assert "--max-age" in run(west, *failover, (age_s - 10) * 1000, status=1)
+    run(west, *failover, (age_s + 20) * 1000)
+
+
+@pytest.mark.parametrize("ahead_s", [50, -50])
+def test_the_age_of_a_point_does_not_depend_on_the_clock_that_took_it(request, ahead_s):
+    """Such a clock still agrees with the majority."""
+    east, west, controller = copy_with_a_point(request)
+    controller.host.wall_ahead_ns += ahead_s * SECOND
+    time.sleep(10)
+    run(west, "mirror", "pause", "east", "other")
+    controller.kill()
+    time.sleep(60)
+    expect_age(east, west, 60)
+
+
+@pytest.mark.parametrize("ahead_s", [86400, -86400])
+def test_the_age_of_a_point_ignores_a_jump_of_the_only_clock(request, ahead_s):
+    east, west = copy_with_a_held_point(request)
+    west.cluster.nodes[1].host.wall_ahead_ns += ahead_s * SECOND
+    time.sleep(60)
+    expect_age(east, west, 60)
+
+
+def test_a_point_grows_older_while_the_copy_is_down(request):
+    east, west = copy_with_a_held_point(request)
+    kill(west)
+    time.sleep(60)
+    west.cluster.nodes[1].release()
+    west.await_whole()
+    expect_age(east, west, 60)
 
 
 def test_a_loss_is_reported_in_a_partition_that_was_empty(request):

@@ -14,13 +14,13 @@
 struct losses {
     int64_t lacking, removed; /* offsets */
     int32_t unknown;          /* topics of which it is not known what they lack */
-    int64_t heard_ms;         /* a leader still heard the source at this wall time; 0: none did */
+    int64_t lag_ms;           /* the least of all leaders that have heard the source */
 };
 
 static void losses_tell(struct mirror_task *task, const struct image_topic *topic,
                         const struct progress *progress, bool cuts, struct losses *sum)
 {
-    int64_t lag = 0, lag_ms = 0, now_ms = self_wall_ms(task->parts->self);
+    int64_t lag = 0, lag_ms = 0;
     /* A topic that is not copied has not heard of the source's newer records. */
     bool copied = (MIRROR_BIT(topic->mirror->state) & MIRROR_COPYING) != 0 && !task_is_paused(task);
     bool known = copied;
@@ -32,7 +32,7 @@ static void losses_tell(struct mirror_task *task, const struct image_topic *topi
         lag += MAX(MIN(p->source_end - p->end, INT32_MAX), 0);
         lag_ms = MAX(lag_ms, p->lag_ms);
         if (p->lag >= 0)
-            sum->heard_ms = MAX(sum->heard_ms, now_ms - p->lag_ms);
+            sum->lag_ms = MIN(sum->lag_ms, p->lag_ms);
         if (!cuts && p->stable < p->high_watermark)
             task_note(task,
                       "Topic " SLICE_FMT
@@ -62,6 +62,7 @@ struct plan {
     struct command_mirrored *ends; /* of `cut` */
     int32_t cut_count, whole_count;
     struct losses losses;
+    int64_t age_ms; /* of the point, when the source last answered */
 };
 
 static void plan_divide(struct mirror_task *task, const struct image_topic **topics, int32_t count,
@@ -85,9 +86,11 @@ static struct plan plan_make(struct mirror_task *task, const struct image_topic 
                              int32_t count, const struct mirror_facts_response *point)
 {
     struct progress progress;
-    struct plan p = {0};
+    struct plan p = {.losses.lag_ms = INT64_MAX};
     plan_divide(task, topics, count, point, &p);
     progress_gather(task, topics, count, false, &progress);
+    if (point != NULL)
+        failover_point_tell(task, &progress);
     FOR_EACH (topic, p.cut, p.cut_count)
         losses_tell(task, *topic, &progress, true, &p.losses);
     FOR_EACH (topic, p.whole, p.whole_count) {
@@ -98,6 +101,10 @@ static struct plan plan_make(struct mirror_task *task, const struct image_topic 
                       " was stopped, so it is not in the failover point. It keeps its records.",
                       SLICE_ARG((*topic)->name));
     }
+    /* The leaders may have gone on copying while the controller could not reach the source. */
+    if (point != NULL)
+        p.age_ms = MAX(point->heard_ms - point->taken_ms,
+                       failover_point_age_ms(task, point, &progress) - p.losses.lag_ms);
     progress_deinit(&progress);
     return p;
 }
@@ -173,8 +180,6 @@ bool sites_failover(struct mirror_task *task, const struct image_topic **topics,
     const struct mirror_facts_response *point = how.consistent ? failover_point_read(task) : NULL;
     if (how.consistent && point == NULL)
         return false;
-    if (how.consistent)
-        failover_point_tell(task);
     struct slice *names = TASK_ARRAY(task, struct slice, count);
     for (int32_t i = 0; i < count; i++)
         names[i] = topics[i]->name;
@@ -184,18 +189,13 @@ bool sites_failover(struct mirror_task *task, const struct image_topic **topics,
     if (!totals_tell(task, point, &p))
         return false;
     size_t counted = task->findings.count;
-    /* The leaders may have gone on copying while the controller could not reach the source. A point
-     * of an old release has no time. */
-    int64_t age_ms = point != NULL && point->taken_ms > 0
-                         ? MAX(point->heard_ms, p.losses.heard_ms) - point->taken_ms
-                         : 0;
-    if (age_ms > (how.point_age_ms_max > 0 ? how.point_age_ms_max : POINT_AGE_MS_MAX) &&
+    if (p.age_ms > (how.point_age_ms_max > 0 ? how.point_age_ms_max : POINT_AGE_MS_MAX) &&
         p.losses.removed > 0)
         return task_problem(task,
                             "The failover point was %lld ms old when the source last answered, and "
                             "%lld copied offsets would be set aside. Fail over without "
                             "--consistent, or allow that with --max-age.",
-                            (long long)age_ms, (long long)p.losses.removed);
+                            (long long)p.age_ms, (long long)p.losses.removed);
     if (!schemas_before_failover(task, topics, count, how.dry))
         return false;
     if (how.dry)

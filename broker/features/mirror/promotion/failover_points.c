@@ -125,9 +125,38 @@ static void queues_await(struct mirror_task *task)
         (void)task_refresh(task);
 }
 
+static void point_stamp(struct mirror_task *task, struct mirror_facts_response *point,
+                        const struct progress *now)
+{
+    point->taken_ms = self_wall_ms(task->parts->self);
+    point->clocks = TASK_ARRAY(task, struct mirror_facts_clock, now->count);
+    FOR_EACH (b, now->brokers, now->count) {
+        const struct mirror_progress_response *said = b->out;
+        if (said != NULL && !uuid_is_zero(said->incarnation))
+            point->clocks[point->clocks_count++] =
+                (struct mirror_facts_clock){said->incarnation, said->monotonic_ms};
+    }
+}
+
+/* The largest age counts, because the clock of a suspended machine stands still. */
+int64_t failover_point_age_ms(struct mirror_task *task, const struct mirror_facts_response *point,
+                              const struct progress *progress)
+{
+    int64_t age_ms = -1;
+    FOR_EACH (b, progress->brokers, progress->count) {
+        const struct mirror_progress_response *said = b->out;
+        FOR_EACH (then, point->clocks, said != NULL ? point->clocks_count : 0)
+            if (uuid_equal(then->incarnation, said->incarnation))
+                age_ms = MAX(age_ms, said->monotonic_ms - then->monotonic_ms);
+    }
+    if (age_ms < 0 && point->taken_ms > 0)
+        age_ms = self_wall_ms(task->parts->self) - point->taken_ms;
+    return MAX(age_ms, 0);
+}
+
 static const struct mirror_facts_response *point_new(struct mirror_task *task,
                                                      const struct image_topic **topics,
-                                                     int32_t count)
+                                                     int32_t count, const struct progress *now)
 {
     int32_t copying, queues_count;
     const struct image_topic **taken = task_topics(task, MIRROR_COPYING, &copying);
@@ -143,7 +172,7 @@ static const struct mirror_facts_response *point_new(struct mirror_task *task,
         all[point->topics_count].topic_id = (*topic)->id;
         all[point->topics_count++].state = MIRROR_STOPPED;
     }
-    point->taken_ms = self_wall_ms(task->parts->self);
+    point_stamp(task, point, now);
     point->queues = queues;
     point->queues_count = queues_count;
     return point;
@@ -164,7 +193,8 @@ static bool arrives_soon(struct mirror_task *task, const struct mirror_facts_res
  * in favor of records after the point. */
 static const struct mirror_facts_response *point_next(struct mirror_task *task,
                                                       const struct image_topic **topics,
-                                                      int32_t count, struct buffer *waiting)
+                                                      int32_t count, const struct progress *now,
+                                                      struct buffer *waiting)
 {
     FOR_EACH (topic, topics, count) {
         enum mirror_state state = topic_mirror_state(*topic);
@@ -185,7 +215,7 @@ static const struct mirror_facts_response *point_next(struct mirror_task *task,
     if (point != NULL && !arrives_soon(task, point, topics, count))
         return NULL;
     buffer_deinit(waiting);
-    const struct mirror_facts_response *fresh = point_new(task, topics, count);
+    const struct mirror_facts_response *fresh = point_new(task, topics, count, now);
     if (fresh != NULL && point == NULL)
         first_holds_move(task, fresh);
     if (fresh != NULL && arrives_soon(task, fresh, topics, count))
@@ -210,8 +240,10 @@ void failover_point_advance(struct mirror_task *task, struct buffer *waiting)
         buffer_deinit(waiting);
         return;
     }
-    int64_t heard_ms = self_wall_ms(task->parts->self);
-    const struct mirror_facts_response *next = point_next(task, topics, count, waiting);
+    struct progress now; /* only the brokers' clocks, just after the source has answered */
+    progress_gather(task, NULL, 0, false, &now);
+    progress_deinit(&now);
+    const struct mirror_facts_response *next = point_next(task, topics, count, &now, waiting);
     if (next != NULL && !schemas_keep_up(task)) /* its records need their schemas */
         next = NULL;
     const struct mirror_facts_response *point = next != NULL ? next : stored_read(task);
@@ -219,8 +251,9 @@ void failover_point_advance(struct mirror_task *task, struct buffer *waiting)
         return;
     struct mirror_facts_response stamped = *point;
     struct buffer bytes = {0};
-    stamped.taken_ms = point->taken_ms > 0 ? point->taken_ms : heard_ms;
-    stamped.heard_ms = MAX(heard_ms, stamped.taken_ms);
+    if (point->taken_ms == 0)
+        point_stamp(task, &stamped, &now);
+    stamped.heard_ms = stamped.taken_ms + failover_point_age_ms(task, &stamped, &now);
     point_encode(&stamped, &bytes);
     store(task, buffer_slice(&bytes));
     buffer_deinit(&bytes);
@@ -261,7 +294,7 @@ void failover_point_pass_starts(struct mirror_task *task)
     }
 }
 
-void failover_point_tell(struct mirror_task *task)
+void failover_point_tell(struct mirror_task *task, const struct progress *progress)
 {
     if (slice_is_null(mirror_setting(task->mirror, MIRROR_CONSISTENT)))
         return;
@@ -270,7 +303,7 @@ void failover_point_tell(struct mirror_task *task)
         task_note(task, "There is no failover point yet.");
     else if (point->taken_ms > 0)
         task_note(task, "The failover point is %.1f s old.",
-                  (double)MAX(self_wall_ms(task->parts->self) - point->taken_ms, 0) / 1000);
+                  (double)failover_point_age_ms(task, point, progress) / 1000);
 }
 
 /* --- Going back to the point --- */

@@ -13,6 +13,9 @@
  * The copy may lose records of a stored point, such as after an unclean election at the source, and
  * get others at their offsets. So each end has the source's leader epoch, which the others exceed.
  *
+ * A point has the monotonic clock of each broker, so any that still runs knows its age. The wall
+ * clocks decide only if all have restarted since, or if older software has stored the point.
+ *
  * A topic that is stopped is left out. The point names it with that state, and without partitions.
  * Compaction stops at the stored point, because it must not count on records that may be cut.
  * The log start follows the source only as far as it was at the stored point. What the source has
@@ -30,8 +33,11 @@ const struct mirror_facts_response *failover_point_read(struct mirror_task *task
 /* Tells the leaders on this node where their logs start in the stored point. Call it again and
  * again: one that is offline, or leads only later, keeps its start until it is told. */
 void failover_point_pass_starts(struct mirror_task *task);
+/* How old the point was when `progress` was gathered; 0 if it has no time. */
+int64_t failover_point_age_ms(struct mirror_task *task, const struct mirror_facts_response *point,
+                              const struct progress *progress);
 /* Says how old the stored point is, if the mirror keeps one. */
-void failover_point_tell(struct mirror_task *task);
+void failover_point_tell(struct mirror_task *task, const struct progress *progress);
 /* Returns false after a problem, unless each partition of these topics has a leader in `progress`
  * that has the records of the point. */
 bool failover_point_check(struct mirror_task *task, const struct mirror_facts_response *point,
