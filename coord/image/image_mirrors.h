@@ -62,7 +62,8 @@ struct mirror_partition {
     /* The mirror end: where the source's records end, and the leader epoch of the last one. -1: not
      * known yet. own_epoch is the first leader epoch after them, 0: there is none. A topic that
      * follows again after a failover has the three numbers of its new source. One that
-     * follows again without `cuts` has gone back: its own epochs are own_epoch to end_epoch. */
+     * follows again without `cuts` has gone back: its own epochs are own_epoch to end_epoch.
+     * Without an own epoch, the end is 0 once a leader has seen that the source had no record. */
     int64_t end_offset;
     int32_t end_epoch;
     int32_t own_epoch;

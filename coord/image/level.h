@@ -170,7 +170,8 @@
  * are not valid. */
 #define LEVEL_SCHEMA_DETAILS 6
 
-/* A mirror's leader may let the lost range begin earlier, and move the mirror end of a failback. */
+/* A mirror's leader may let the lost range begin earlier, move the mirror end of a failback, and
+ * note that the source was empty. */
 #define LEVEL_MIRROR_CORRECTIONS 6
 
 /* New partitions do not count both the old and the new replicas of a first one that moves. */

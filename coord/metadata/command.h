@@ -624,7 +624,7 @@ enum mirror_note_kind {
     MIRROR_NOTE_EPOCH, /* the source has leader epoch `epoch`: ours is raised above it */
     MIRROR_NOTE_CUT,   /* the leader will cut its log at `offset`, in a new leader epoch */
     MIRROR_NOTE_LOST,  /* the copy leaves out [offset, end_offset) */
-    MIRROR_NOTE_END,   /* a promoted partition's mirror end is `offset` and `epoch` */
+    MIRROR_NOTE_END,   /* the partition's mirror end is `offset` and `epoch` */
     MIRROR_NOTE_HOLD   /* held_offset is `offset` */
 };
 

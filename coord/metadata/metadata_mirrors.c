@@ -437,13 +437,15 @@ enum error_code apply_copy_offsets(struct apply *a, const struct copy_offsets *c
                                                          : apply_commit_offsets(a, &c->commit);
 }
 
-/* After a failback, the source may turn out to have more of this cluster's former records. */
+/* After a failback, the source may turn out to have more of this cluster's former records. A copy
+ * that was never promoted only notes that its source was empty. */
 static bool raises_end(const struct image *img, const struct image_topic *topic,
                        const struct mirror_note *n)
 {
     struct mirror_partition m = topic_mirror_partition(topic, n->partition);
-    return level_of(img) >= LEVEL_MIRROR_CORRECTIONS && topic_is_mirrored(topic) && m.cuts &&
-           n->offset >= m.end_offset && n->epoch >= m.end_epoch && n->epoch < m.own_epoch;
+    return level_of(img) >= LEVEL_MIRROR_CORRECTIONS && topic_is_mirrored(topic) &&
+           (m.cuts || (m.own_epoch == 0 && n->offset == 0)) && n->offset >= m.end_offset &&
+           n->epoch >= m.end_epoch && n->epoch < m.own_epoch;
 }
 
 static bool loses_more(const struct image *img, const struct mirror_partition *m,

@@ -408,6 +408,9 @@ static enum error_code append(struct partition *p, struct mirror_position at,
     p->mirror.current_ms =
         caught_up ? asked_ms : MAX(p->mirror.current_ms, MIN(s.max_timestamp, asked_ms));
     p->mirror.fresh = p->mirror.fresh && !caught_up;
+    /* This log does not tell a later leader that the copy has begun, so the metadata has to. */
+    if (answer->high_watermark == 0 && p->state.mirror.end_offset < 0 && p->state.mirror.corrects)
+        then = (struct mirror_need){.kind = NEED_END, .epoch = -1};
     *need = then;
     return s.err;
 }
@@ -493,7 +496,9 @@ void partition_mirror_started(struct partition *p, struct mirror_position at, in
     if (!is_at(p, at) || start_offset < 0 || start_offset >= INT64_MAX / 2)
         return;
     /* What the source had deleted before its first answer is no loss. */
-    bool is_new = end == 0 && p->state.mirror.lost_end_offset == 0 && !p->mirror.all_copied;
+    const struct partition_mirroring *m = &p->state.mirror;
+    bool is_new =
+        end == 0 && m->end_offset != 0 && m->lost_end_offset == 0 && !p->mirror.all_copied;
     if (start_offset > at.offset && is_new) {
         p->mirror.source_start_offset = start_offset;
         *need = (struct mirror_need){.kind = NEED_BEGIN, .offset = start_offset};

@@ -11,7 +11,7 @@
 #include "replication/partition/partition_purges.h"
 #include "replication/tier/index.h"
 
-static const struct partition_mirroring FOLLOWS = {.writers = WRITERS_SOURCE};
+static const struct partition_mirroring FOLLOWS = {.writers = WRITERS_SOURCE, .end_offset = -1};
 
 static inline void lead(struct partition *p, int isr_count, struct partition_mirroring mirror)
 {

@@ -345,12 +345,18 @@ def test_a_point_grows_older_while_the_copy_is_down(request):
     expect_age(east, west, 60)
 
 
-def test_a_loss_is_reported_in_a_partition_that_was_empty(request):
+@pytest.mark.parametrize("restarts", [False, True])
+def test_a_loss_is_reported_in_a_partition_that_was_empty(request, restarts):
     east, west = sites(request)
     create(east, "in")
     follow(west, east)
     assert until(lambda: commands.status(west)[0]["topics"][0]["lag"] == 0, 30, 0.5)
+    time.sleep(1)  # the leader tells the metadata
     run(west, "mirror", "pause", "east")
+    if restarts:
+        kill(west)
+        west.cluster.nodes[1].release()
+        west.await_whole()
     send(east, "in", range(10))
     delete_below(east, 8)
     run(west, "mirror", "resume", "east")

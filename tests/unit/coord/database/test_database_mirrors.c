@@ -96,7 +96,7 @@ KIT_TEST(a_lost_range_may_begin_earlier_but_not_later)
     assert_int_equal(epoch(n), before + 1);
 }
 
-KIT_TEST(only_the_end_of_a_failback_is_raised_while_a_topic_follows)
+KIT_TEST(the_end_of_a_failback_is_raised_while_a_topic_follows)
 {
     struct node *n = *state;
     struct command_mirror_end end = {.offset = 10, .epoch = 7};
@@ -110,6 +110,18 @@ KIT_TEST(only_the_end_of_a_failback_is_raised_while_a_topic_follows)
     assert_int_equal(note(n, MIRROR_NOTE_END, -1, 8, 12, 0), ERR_NONE);
     struct mirror_partition p = topic_mirror_partition(topic(n, A), 0);
     assert_true(p.end_offset == 12 && p.end_epoch == 8);
+}
+
+KIT_TEST(a_copy_notes_only_that_its_source_was_empty)
+{
+    struct node *n = *state;
+    assert_int_equal(note(n, MIRROR_NOTE_END, -1, -1, 1, 0), ERR_INVALID_REQUEST);
+    assert_int_equal(note(n, MIRROR_NOTE_END, -1, 0, 0, 0), ERR_INVALID_REQUEST);
+    assert_int_equal(note(n, MIRROR_NOTE_END, -1, -1, 0, 0), ERR_NONE);
+    assert_int_equal(topic_mirror_partition(topic(n, A), 0).end_offset, 0);
+    assert_int_equal(change(n, MIRROR_PROMOTED, 0, &(struct command_mirrored){.topic_id = A}, 1),
+                     ERR_NONE);
+    assert_int_equal(topic_mirror_partition(topic(n, A), 0).end_offset, -1);
 }
 
 KIT_TEST(a_promotion_takes_all_topics_or_none)
