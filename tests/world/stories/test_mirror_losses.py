@@ -18,6 +18,8 @@ from sites.plan import draw
 from story import Story
 from watch import until
 
+UNCHECKED = "may lack records of the failover point"
+
 
 def sites(request, east_nodes=1, west_nodes=1):
     """Returns two empty sites with the default settings."""
@@ -194,18 +196,19 @@ def kill_leader(site, topic):
     return node
 
 
-def test_a_failover_refuses_a_point_that_it_cannot_check(request):
+def test_a_failover_says_that_it_could_not_check_a_point(request):
     east, west = copy_that_has_cut_its_point(request, west_nodes=3)
     kill(east)
     leader = kill_leader(west, "in")
-    failover = "mirror", "failover", "east", "--consistent", "--yes"
-    assert "in, partition 0, has no leader" in run(west, *failover, status=1)
+    failover = "mirror", "failover", "east", "--consistent"
+    assert f"Topic in {UNCHECKED}" in run(west, *failover, "--dry-run")
     leader.release()
     west.await_whole()
-    assert "offsets 1 to 9 of topic in" in run(west, *failover, status=1)
+    assert "offsets 1 to 9 of topic in" in run(west, *failover, "--yes", status=1)
 
 
-def test_a_failover_checks_only_the_topics_that_it_names(request):
+@pytest.mark.parametrize("named", [["in"], []])
+def test_a_partition_without_a_leader_holds_up_no_failover(request, named):
     east, west = sites(request, west_nodes=3)
     for topic in "in", "other":
         create(east, topic)
@@ -214,7 +217,9 @@ def test_a_failover_checks_only_the_topics_that_it_names(request):
     await_new_point(west)
     kill(east)
     kill_leader(west, "other")
-    run(west, "mirror", "failover", "east", "in", "--consistent", "--yes")
+    said = run(west, "mirror", "failover", "east", *named, "--consistent", "--yes")
+    assert f"Topic in {UNCHECKED}" not in said
+    assert (f"Topic other {UNCHECKED}" in said) == (not named)
 
 
 def delete_below(site, offset):

@@ -13,6 +13,7 @@
 
 struct losses {
     int64_t lacking, removed; /* offsets */
+    bool uncounted;           /* a partition has no leader that answers */
     int32_t unknown;          /* topics of which it is not known what they lack */
     int64_t lag_ms;           /* the least of all leaders that have heard the source */
 };
@@ -117,6 +118,7 @@ static bool totals_tell(struct mirror_task *task, const struct mirror_facts_resp
     struct losses *sum = &p->losses;
     struct progress progress = {0};
     sum->removed = 0;
+    sum->uncounted = false;
     if (p->cut_count > 0)
         progress_gather(task, p->cut, p->cut_count, false, &progress);
     if (p->cut_count > 0 && !failover_point_check(task, point, p->cut, p->cut_count, &progress)) {
@@ -128,6 +130,7 @@ static bool totals_tell(struct mirror_task *task, const struct mirror_facts_resp
         for (int32_t i = 0; i < p->ends[at].ends_count; i++) {
             const struct mirror_progress_partition *here =
                 progress_find(&progress, p->cut[at]->id, i);
+            sum->uncounted = sum->uncounted || here == NULL;
             removed += here != NULL ? MAX(here->end - p->ends[at].ends[i].offset, 0) : 0;
         }
         sum->removed += removed;
@@ -142,8 +145,9 @@ static bool totals_tell(struct mirror_task *task, const struct mirror_facts_resp
                                          sum->unknown);
     task_note(
         task,
-        "In all, %lld copied offsets are set aside, and %lld are known to be missing." SLICE_FMT,
-        (long long)sum->removed, (long long)sum->lacking, SLICE_ARG(more));
+        "In all, %s%lld copied offsets are set aside, and %lld are known to be missing." SLICE_FMT,
+        sum->uncounted ? "at least " : "", (long long)sum->removed, (long long)sum->lacking,
+        SLICE_ARG(more));
     return true;
 }
 
@@ -190,7 +194,7 @@ bool sites_failover(struct mirror_task *task, const struct image_topic **topics,
         return false;
     size_t counted = task->findings.count;
     if (p.age_ms > (how.point_age_ms_max > 0 ? how.point_age_ms_max : POINT_AGE_MS_MAX) &&
-        p.losses.removed > 0)
+        (p.losses.removed > 0 || p.losses.uncounted))
         return task_problem(task,
                             "The failover point was %lld ms old when the source last answered, and "
                             "%lld copied offsets would be set aside. Fail over without "

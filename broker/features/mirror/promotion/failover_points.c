@@ -333,15 +333,10 @@ static bool topic_check(struct mirror_task *task, const struct image_topic *topi
         ends[i].epoch = p != NULL ? p->end_epoch : -1;
     }
     const int64_t *kept = cuts_find(task, topic, ends, progress);
+    int32_t unchecked = 0;
     for (int32_t i = 0; i < topic->partitions_count; i++) {
-        if (kept[i] < 0)
-            return task_problem(task,
-                                "Topic " SLICE_FMT
-                                ", partition %d, has no leader here that answers, so the failover "
-                                "point cannot be checked. Try again when it has one, name only "
-                                "the other topics, or fail over without --consistent.",
-                                SLICE_ARG(topic->name), i);
-        if (kept[i] < ends[i].offset)
+        unchecked += kept[i] < 0;
+        if (kept[i] >= 0 && kept[i] < ends[i].offset)
             return task_problem(task,
                                 "The failover point needs offsets %lld to %lld of topic " SLICE_FMT
                                 ", partition %d, and this copy no longer has those records. Fail "
@@ -349,6 +344,11 @@ static bool topic_check(struct mirror_task *task, const struct image_topic *topi
                                 (long long)kept[i], (long long)ends[i].offset - 1,
                                 SLICE_ARG(topic->name), i);
     }
+    if (unchecked > 0)
+        task_note(task,
+                  "Topic " SLICE_FMT " may lack records of the failover point. Partitions that "
+                  "could not be checked, because no leader here answers: %d.",
+                  SLICE_ARG(topic->name), unchecked);
     return true;
 }
 

@@ -38,8 +38,8 @@ int64_t failover_point_age_ms(struct mirror_task *task, const struct mirror_fact
                               const struct progress *progress);
 /* Says how old the stored point is, if the mirror keeps one. */
 void failover_point_tell(struct mirror_task *task, const struct progress *progress);
-/* Returns false after a problem, unless each partition of these topics has a leader in `progress`
- * that has the records of the point. */
+/* Returns false after a problem if a leader in `progress` lacks records of the point. Names those
+ * of the topics that have a partition without a leader. */
 bool failover_point_check(struct mirror_task *task, const struct mirror_facts_response *point,
                           const struct image_topic **topics, int32_t count,
                           const struct progress *progress);
