@@ -369,6 +369,22 @@ def test_a_loss_is_reported_in_a_partition_that_was_empty(request, restarts):
     assert "Offsets 0 to 7 of topic in" in run(west, "mirror", "status", status=1)
 
 
+def test_a_failback_reports_a_loss_in_a_partition_that_was_empty_at_the_failover(request):
+    east, west = sites(request)
+    create(east, "in")
+    follow(west, east)
+    kill(east)
+    run(west, "mirror", "failover", "east", "--yes")
+    assert until(lambda: west.run("consume", "in", "-e").status == 0, 30, 0.5)
+    send(west, "in", range(10))
+    delete_below(west, 8)
+    east.cluster.nodes[1].release()
+    east.await_whole()
+    run(east, "mirror", "failback", "west", "--source", west.address(), "--yes")
+    assert until(lambda: numbers_in(east, "in") == [8, 9], 30, 0.5)
+    assert "Offsets 0 to 7 of topic in" in run(east, "mirror", "status", status=1)
+
+
 def test_what_the_source_has_deleted_before_the_mirror_began_is_no_loss(request):
     east, west = sites(request)
     create(east, "in")
