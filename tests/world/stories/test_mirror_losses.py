@@ -356,7 +356,8 @@ def test_a_loss_is_reported_in_a_partition_that_was_empty(request, restarts):
     create(east, "in")
     follow(west, east)
     assert until(lambda: commands.status(west)[0]["topics"][0]["lag"] == 0, 30, 0.5)
-    time.sleep(1)  # the leader tells the metadata
+    if restarts:
+        time.sleep(1)  # the leader tells the metadata
     run(west, "mirror", "pause", "east")
     if restarts:
         kill(west)
