@@ -102,6 +102,15 @@ static const struct mirror_facts_response *stored_read(struct mirror_task *task)
     return err == 0 && bytes.size > 0 ? point_decode(task, bytes) : NULL;
 }
 
+/* Topic id -> struct mirror_facts_topic. `point` may be NULL. */
+static struct map topics_by_id(const struct mirror_facts_response *point)
+{
+    struct map by_id = {0};
+    for (int32_t i = 0; point != NULL && i < point->topics_count; i++)
+        map_put(&by_id, MAP_KEY(point->topics[i].topic_id), &point->topics[i]);
+    return by_id;
+}
+
 static bool is_left_out(const struct image *img, const struct image_topic *topic)
 {
     return level_of(img) >= LEVEL_PAIRS && topic_mirror_state(topic) == MIRROR_STOPPED &&
@@ -113,11 +122,8 @@ static void queues_await(struct mirror_task *task)
 {
     int32_t count;
     const struct image_topic **topics = task_topics(task, MIRROR_COPYING, &count);
-    const struct mirror_facts_response *last = stored_read(task);
-    struct map known = {0};
+    struct map known = topics_by_id(stored_read(task));
     bool all = true;
-    FOR_EACH (t, last != NULL ? last->topics : NULL, last != NULL ? last->topics_count : 0)
-        map_put(&known, MAP_KEY(t->topic_id), t);
     FOR_EACH (topic, topics, count)
         all = all && map_find(&known, MAP_KEY((*topic)->id)) != NULL;
     map_deinit(&known);
@@ -226,6 +232,28 @@ static const struct mirror_facts_response *point_next(struct mirror_task *task,
 }
 
 /* A point that stays is stored again, too. So a failover knows for how long the source went on. */
+static void point_renew(struct mirror_task *task, const struct image_topic **topics, int32_t count,
+                        const struct progress *now, struct buffer *waiting)
+{
+    const struct mirror_facts_response *next = point_next(task, topics, count, now, waiting);
+    if (next != NULL && !schemas_keep_up(task)) /* its records need their schemas */
+        next = NULL;
+    const struct mirror_facts_response *point = next != NULL ? next : stored_read(task);
+    if (point == NULL)
+        return;
+    struct mirror_facts_response stamped = *point;
+    struct buffer bytes = {0};
+    if (point->taken_ms == 0)
+        point_stamp(task, &stamped, now);
+    stamped.heard_ms = stamped.taken_ms + failover_point_age_ms(task, &stamped, now);
+    point_encode(&stamped, &bytes);
+    store(task, buffer_slice(&bytes));
+    buffer_deinit(&bytes);
+    if (task_wait(task) && next != NULL && task_refresh(task))
+        holds_move(task, next);
+    (void)task_wait(task);
+}
+
 void failover_point_advance(struct mirror_task *task, struct buffer *waiting)
 {
     int32_t count;
@@ -242,24 +270,8 @@ void failover_point_advance(struct mirror_task *task, struct buffer *waiting)
     }
     struct progress now; /* only the brokers' clocks, just after the source has answered */
     progress_gather(task, NULL, 0, false, &now);
+    point_renew(task, topics, count, &now, waiting);
     progress_deinit(&now);
-    const struct mirror_facts_response *next = point_next(task, topics, count, &now, waiting);
-    if (next != NULL && !schemas_keep_up(task)) /* its records need their schemas */
-        next = NULL;
-    const struct mirror_facts_response *point = next != NULL ? next : stored_read(task);
-    if (point == NULL)
-        return;
-    struct mirror_facts_response stamped = *point;
-    struct buffer bytes = {0};
-    if (point->taken_ms == 0)
-        point_stamp(task, &stamped, &now);
-    stamped.heard_ms = stamped.taken_ms + failover_point_age_ms(task, &stamped, &now);
-    point_encode(&stamped, &bytes);
-    store(task, buffer_slice(&bytes));
-    buffer_deinit(&bytes);
-    if (task_wait(task) && next != NULL && task_refresh(task))
-        holds_move(task, next);
-    (void)task_wait(task);
 }
 
 static enum error_code start_step(void *arg, struct partition *p, struct partition_effects *fx)
@@ -356,10 +368,8 @@ bool failover_point_check(struct mirror_task *task, const struct mirror_facts_re
                           const struct image_topic **topics, int32_t count,
                           const struct progress *progress)
 {
-    struct map by_id = {0};
+    struct map by_id = topics_by_id(point);
     bool whole = true;
-    FOR_EACH (t, point->topics, point->topics_count)
-        map_put(&by_id, MAP_KEY(t->topic_id), t);
     for (int32_t i = 0; whole && i < count; i++) {
         /* `progress` has the leaders of the task's present image. */
         const struct image_topic *topic = image_find_topic_by_id(task->img, topics[i]->id);
@@ -376,9 +386,7 @@ struct command_mirrored *failover_point_cuts(struct mirror_task *task,
                                              const struct image_topic **topics, int32_t count)
 {
     struct command_mirrored *all = TASK_ARRAY(task, struct command_mirrored, count);
-    struct map by_id = {0};
-    FOR_EACH (t, point->topics, point->topics_count)
-        map_put(&by_id, MAP_KEY(t->topic_id), t);
+    struct map by_id = topics_by_id(point);
     for (int32_t at = 0; at < count; at++) {
         const struct mirror_facts_topic *t = map_find(&by_id, MAP_KEY(topics[at]->id));
         int32_t partitions =
