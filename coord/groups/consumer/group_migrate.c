@@ -143,7 +143,8 @@ void group_consumer_to_classic(struct group_consumer *g, struct group_classic *c
     CONSUMER_MEMBERS(from, g)
     assignment_downgrade(classic, from, event->img);
     classic->state = GROUP_STABLE;
-    classic->generation = g->epoch;
+    /* The newest epoch that members were told, so that they can commit before they join again. */
+    classic->generation = g->assignment_epoch;
     classic->writes = g->writes;
     classic->writes_ended = g->writes_ended;
     consumer_answers_end(g, fx);

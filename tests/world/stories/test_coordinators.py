@@ -65,6 +65,36 @@ def test_a_group_that_has_just_become_classic_rebalances_at_its_next_coordinator
         until(lambda: owned(old) == [6], what="an owner for each partition")
 
 
+@pytest.mark.parametrize("strategy", ["range", "cooperative-sticky"])
+def test_a_member_keeps_its_generation_when_its_group_becomes_classic(cluster, strategy):
+    """Otherwise it loses its partitions without a commit, and records are read twice."""
+    topic = cluster.create_topic("t", 2)
+    common = {"bootstrap.servers": cluster.bootstrap(), "group.id": "g"}
+    old = Consumer(common | {"partition.assignment.strategy": strategy,
+                             "auto.offset.reset": "earliest", "auto.commit.interval.ms": 600000})
+    new = Consumer(common | {"group.protocol": "consumer"})
+    read, lost = [], []
+
+    def owned(*consumers):
+        for consumer in consumers:
+            if (record := consumer.poll(0.05)) is not None:
+                read.append(record.offset())
+        return [len(consumer.assignment()) for consumer in consumers]
+
+    with contextlib.closing(old):
+        old.subscribe([topic], on_lost=lambda _, partitions: lost.extend(partitions))
+        until(lambda: owned(old) == [2])
+        with contextlib.closing(new):
+            new.subscribe([topic])
+            until(lambda: owned(old, new) == [1, 1])
+            cluster.write(topic, [b"once"] * 3, old.assignment()[0].partition)
+            until(lambda: owned(old) and len(read) == 3)
+        until(lambda: owned(old) == [2], what="an owner for each partition")
+        for _ in range(100):
+            owned(old)
+        assert (read, lost) == ([0, 1, 2], [])
+
+
 def test_a_queue_awaits_its_topic_also_at_its_next_coordinator(cluster):
     member = {"group_id": "workers", "member_id": "m", "member_epoch": 0}
 

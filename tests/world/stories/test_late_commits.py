@@ -140,6 +140,6 @@ def test_commit_from_before_a_change_of_protocol_does_not_lower_the_offset(clust
         assert other.join().error == 0
         generation = me.generation
         if ends_as == "classic":
-            generation = other.epoch + 1
+            generation = other.epoch
             assert other.beat(epoch=-1).error == 0
         assert commit(old, 20, generation) == NOT_AVAILABLE

@@ -307,15 +307,15 @@ TEST(the_last_consumer_member_leaves_a_classic_group_behind)
     assert_int_equal(upgrade(k), 0);
     ck_join(k->c, 0, "a");
     rounds(k);
+    int32_t epoch = k->c->g.epoch;
     ck_leave(k->c, 0, CONSUMER_EPOCH_LEAVE);
     assert_true(group_consumer_is_classic_only(&k->c->g));
-    int32_t epoch = k->c->g.epoch;
     downgrade(k);
     assert_int_equal(k->classic.state, GROUP_PREPARING_REBALANCE);
     assert_int_equal(k->classic.generation, epoch);
     assert_int_equal(k->classic.members_count, 2);
     assert_true(slice_equals_text(k->classic.protocol_name, "range"));
-    assert_int_equal(beat(k, 0), ERR_ILLEGAL_GENERATION); /* it rejoins, under the same id */
+    assert_int_equal(beat(k, 0), ERR_REBALANCE_IN_PROGRESS);
     join(k, 0);
     join(k, 1);
     assert_int_equal(k->classic.generation, epoch + 1);
