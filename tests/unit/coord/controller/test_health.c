@@ -663,3 +663,57 @@ KIT_TEST(a_slow_broker_that_has_recovered_says_so_while_it_waits)
         slice_equals_text(broker(w, 1)->demotion.cause,
                           "it has failed before, and must stay well for longer to lead again"));
 }
+
+KIT_TEST(a_slow_disk_costs_one_command_however_its_times_scatter)
+{
+    struct world *w = *state;
+    for (int i = 0; i < 60; i++) {
+        w->of[1].sync_us = 500000 + i * 1000;
+        pass(w, STEP_MS);
+    }
+    assert_string_equal(after(w, 0), "slow,,");
+    assert_int_equal(w->commands, 1);
+}
+
+KIT_TEST(a_folder_is_demoted_only_when_its_partitions_are_listed)
+{
+    struct world *w = *state;
+    w->of[1] = (struct harm){.two_folders = true, .full = true};
+    assert_string_equal(after(w, 2 * STEP_MS), ",,"); /* the second answer asks for the list */
+    assert_string_equal(after(w, STEP_MS), "stuck,,");
+}
+
+KIT_TEST(a_broker_is_silent_while_a_folder_hangs_that_is_not_demoted_alone)
+{
+    struct world *w = *state;
+    w->of[2] = (struct harm){.two_folders = true, .hung_ms = w->now_ms};
+    w->of[3].silent = true;
+    pass(w, 1000);
+    assert_int_equal(demotions_silent_ms(&w->d, 1, w->now_ms), 0);
+    assert_int_equal(demotions_silent_ms(&w->d, 2, w->now_ms), 1000);
+    assert_int_equal(demotions_silent_ms(&w->d, 3, w->now_ms), 1000);
+    assert_string_equal(after(w, 2000), ",stuck,");
+    assert_int_equal(demotions_silent_ms(&w->d, 2, w->now_ms), 0);
+}
+
+/* An epoch is the index of a log entry, which may have several commands. */
+KIT_TEST(brokers_that_registered_in_one_entry_are_told_apart)
+{
+    struct world *w = *state;
+    kit_image(&w->k)->brokers[1]->epoch = broker(w, 1)->epoch;
+    w->of[2].full = true;
+    assert_string_equal(after(w, 1000), ",stuck,");
+}
+
+static int begin_oldest(void **state)
+{
+    return begin_at(state, LEVEL_DEMOTIONS - 1);
+}
+
+TEST_WITH(nothing_is_proposed_while_a_node_may_not_know_demotions, begin_oldest, end)
+{
+    struct world *w = *state;
+    w->of[2].full = w->of[3].stale = true;
+    assert_string_equal(after(w, 10000), ",,");
+    assert_int_equal(w->commands, 0);
+}

@@ -52,3 +52,30 @@ KIT_TEST(a_broker_that_knows_its_demotion_has_a_lease_although_it_lags)
     pass(w, STEP_MS);
     assert_int_equal(w->of[3].advice.lease_age_ms, 0);
 }
+
+KIT_TEST(to_know_an_earlier_demotion_gives_no_lease_in_the_next_one)
+{
+    struct world *w = *state;
+    w->of[3].full = true;
+    assert_string_equal(after(w, 1000), ",,stuck");
+    w->of[3].full = false;
+    assert_string_equal(after(w, 10000), ",,");
+    w->of[3].full = true;
+    assert_string_equal(after(w, STEP_MS), ",,stuck");
+    w->of[3].lacked = 1;
+    pass(w, STEP_MS);
+    assert_int_equal(w->of[3].advice.lease_age_ms, STEP_MS);
+}
+
+KIT_TEST(the_next_process_of_a_stale_broker_gets_a_lease_at_once)
+{
+    struct world *w = *state;
+    w->of[3].stale = true;
+    pass(w, 4000);
+    assert_true(has_no_lease(w, 3));
+    w->of[3].stale = false;
+    assert_int_equal(kit_register(&w->k, 3, 2, -1, NULL), ERR_NONE);
+    assert_int_equal(KIT_UNFENCE(&w->k, 3), ERR_NONE);
+    report(w, 3); /* before the next tick */
+    assert_int_equal(w->of[3].advice.lease_age_ms, 0);
+}

@@ -182,3 +182,13 @@ TEST(a_lossy_broker_whose_link_falls_silent_stays_slow_and_hands_over)
     assert_int_equal(judged(&m).kind, DEMOTION_SLOW);
     assert_false(judged(&m).fails_over);
 }
+
+/* It would never learn of its successors. */
+TEST(a_broker_that_applies_no_metadata_cannot_hand_over)
+{
+    struct moment m;
+    all_well(&m, 3);
+    m.of[0].log_behind_ms = STALL_MS;
+    assert_true(judged(&m).stale);
+    assert_true(judged(&m).fails_over);
+}

@@ -203,6 +203,21 @@ TEST(an_eligible_replica_replaces_an_unreached_leader)
     kit_deinit(&k);
 }
 
+/* A cancel of a move asks that, so the lower level must keep its answer. */
+TEST(of_the_replicas_that_are_kept_out_only_a_slow_one_is_not_behind)
+{
+    struct kit k;
+    begin(&k, "2");
+    demote(&k, 3, DEMOTION_SLOW);
+    assert_int_equal(in_reserve(&k), 4);
+    assert_int_equal(replica_is_behind(kit_image(&k), kit_image(&k)->topics[0], 0, 3),
+                     level < LEVEL_MILD_DEMOTIONS);
+    demote(&k, 3, DEMOTION_STUCK);
+    assert_int_equal(in_reserve(&k), 0);
+    assert_true(replica_is_behind(kit_image(&k), kit_image(&k)->topics[0], 0, 3));
+    kit_deinit(&k);
+}
+
 TEST(a_move_lets_a_slow_replica_in_only_for_its_end)
 {
     struct kit k;

@@ -470,6 +470,21 @@ TEST(a_replica_beside_a_hung_folder_is_awaited)
     }
 }
 
+/* Its report goes to the controller, which it still reaches. */
+TEST(an_unreached_replica_that_has_crashed_is_awaited)
+{
+    struct kit k;
+    unreached_one_is_left(&k, false);
+    reports(&k, "3 whole 0-3000 0@0");
+    struct demote_broker c = {{2, epoch_of(&k, 2)},
+                              {.kind = DEMOTION_UNREACHED, .fails_over = true}};
+    assert_int_equal(KIT_RUN(&k, demote_broker, &c), ERR_NONE);
+    assert_int_equal(partition(&k)->leader, -1);
+    reports(&k, "2 whole 0-1000 0@0");
+    assert_int_equal(partition(&k)->leader, 3);
+    kit_deinit(&k);
+}
+
 TEST(a_partition_that_needs_a_hung_member_says_so)
 {
     struct kit k;
