@@ -352,6 +352,24 @@ def test_a_node_returns_later_the_second_time(cluster):
             assert time.monotonic() - mended_at >= wait_s
 
 
+@pytest.mark.parametrize("harm", ["deaf", "hung"])
+def test_a_former_controller_finds_its_successor_without_the_metadata_log(cluster, harm):
+    """Otherwise it would only be fenced for its silence, and not be demoted with a cause."""
+    node, others = cluster.controller(), plain_brokers(cluster)
+    if harm == "hung":
+        cluster.disk(node).hangs = HANGS_IN_CHANGES
+    else:
+        for other in others:
+            MODEL.links[other][node].closed_port = int(cluster.quorum_address(node).split(":")[1])
+    with cluster.connect(others[0]) as conn:
+        api.create_topics(conn, [api.topic_spec("missed")], timeout_ms=0)
+    until(lambda: logged(cluster, f"{DEMOTED} node_id={node} kind=stuck"), ONE_HARM_S,
+          "the demotion")
+    until(lambda: logged(cluster, f"fencing a broker node_id={node} reason=stale_metadata"),
+          what="the fence")
+    cluster.disk(node).hangs = HANGS_NEVER
+
+
 def test_a_controller_that_needs_long_to_begin_fences_no_healthy_broker(make_cluster):
     """A broker that looks for a controller tries node 2 first, and would wait for it."""
     cluster = make_cluster(3, controller_quorum_election_timeout_ms=2000,
