@@ -142,6 +142,32 @@ def test_a_broker_that_knows_that_there_is_no_quorum_closes_nothing(
         assert api.list_offsets(conn, "t", -1).error == 0
 
 
+def test_a_broker_that_was_paused_closes_nothing_before_it_has_asked_the_controller(cluster):
+    node = min(set(cluster.ids()) - {cluster.controller()})
+    cluster.create_on("t", [1, 2, 3])
+    with cluster.connect(node) as conn:
+        for _ in range(3):
+            time.sleep(SESSION_S)
+            cluster.pause(node)
+            time.sleep(3 * SESSION_S)
+            cluster.resume(node)
+            cluster.await_isr("t", 3)
+            assert api.metadata(conn, ["t"]).topics[0].error == 0
+
+
+def test_a_broker_whose_peers_stand_still_closes_nothing_even_if_it_seldom_pings_them(cluster):
+    """It does so every 10 s while the cluster has no topic."""
+    time.sleep(12)
+    with cluster.connect(1) as conn:
+        assert api.metadata(conn, []).topics == []
+        for node in 2, 3:
+            cluster.pause(node)
+        time.sleep(5 * SESSION_S)
+        assert api.metadata(conn, []).topics == []
+    for node in 2, 3:
+        cluster.resume(node)
+
+
 def test_commands_reach_it_but_read_and_write_through_the_others(cluster, behind, tmp_path):
     def output(*words):
         return subprocess.run([cluster.binary, *words, "-b", cluster.address(behind)], check=True,
