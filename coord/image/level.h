@@ -192,6 +192,9 @@
 /* A command that places new partitions marks the brokers whose racks it had to do without. */
 #define LEVEL_MISSED_RACKS 6
 
+/* A producer that has its next id is told to wait for the markers of the last one. */
+#define LEVEL_NEXT_ID_WAITS 6
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

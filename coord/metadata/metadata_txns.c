@@ -79,6 +79,14 @@ static enum error_code check_coordinator(struct apply *a, struct slice id, int64
     return check_slot(a, image_slot_of(id), (int32_t)slot_epoch, id);
 }
 
+/* EndTxn tells a producer its next id at once, but that id counts only when the markers of the last
+ * one are written. Until then the producer has to wait, like one that has its next epoch. */
+static bool is_early(const struct apply *a, const struct txn *t, int64_t producer_id)
+{
+    return t != NULL && producer_id >= 0 && producer_id == t->next_producer_id &&
+           level_of(a->m->img) >= LEVEL_NEXT_ID_WAITS;
+}
+
 static void note_producer_ids(struct apply *a, int64_t before)
 {
     if (a->m->next_producer_id != before)
@@ -95,6 +103,8 @@ enum error_code apply_init_txn_producer(struct apply *a, const struct init_txn_p
     enum error_code err = check_coordinator(a, c->transactional_id, c->slot_epoch);
     if (err != ERR_NONE)
         return err;
+    if (is_early(a, t, c->producer_id))
+        return ERR_CONCURRENT_TRANSACTIONS;
     bool fresh = t == NULL;
     if (fresh)
         t = txn_new(c->transactional_id);
@@ -123,6 +133,8 @@ static enum error_code find_for(struct apply *a, const struct command_txn_produc
     *t = find(a, producer->transactional_id);
     if (*t == NULL)
         return ERR_INVALID_PRODUCER_ID_MAPPING;
+    if (is_early(a, *t, producer->producer_id))
+        return ERR_CONCURRENT_TRANSACTIONS;
     return txn_check(*t, (struct txn_producer){producer->producer_id, producer->epoch});
 }
 
@@ -243,6 +255,8 @@ enum error_code apply_end_txn(struct apply *a, const struct end_txn *c)
     struct txn *t = find(a, c->producer.transactional_id);
     if (t == NULL)
         return ERR_INVALID_PRODUCER_ID_MAPPING;
+    if (is_early(a, t, c->producer.producer_id))
+        return ERR_CONCURRENT_TRANSACTIONS;
     struct txn_end in = {.producer = {c->producer.producer_id, c->producer.epoch},
                          .commit = c->commit,
                          .version = c->version,

@@ -1,0 +1,45 @@
+"""What producers are told when their requests meet a failure."""
+import txn
+from millrace_cluster import until
+from raw import wire
+
+LAST_EPOCH = 32766
+NOT_ENOUGH_REPLICAS = 19
+
+
+def bystander(cluster, name):
+    """A node that is neither the controller nor the coordinator of this transactional id."""
+    return min(set(cluster.ids()) - {cluster.controller(), txn.coordinator(cluster, name)})
+
+
+def use_up_epochs(cluster, name):
+    """The next producer of this id gets the last epoch."""
+    body = wire.Writer().string(name).i32(60000).done()
+    with cluster.connect(txn.coordinator(cluster, name)) as conn:
+        for first in range(0, LAST_EPOCH, 500):
+            sent = [conn.send(wire.INIT_PRODUCER_ID, 1, body)
+                    for _ in range(min(500, LAST_EPOCH - first))]
+            for each in sent:
+                conn.receive(wire.INIT_PRODUCER_ID, 1, each)
+
+
+def test_a_producer_with_its_next_id_waits_for_the_markers_of_the_last_one(cluster):
+    """Java's producer gives up for good after INVALID_PRODUCER_ID_MAPPING."""
+    away, here = bystander(cluster, "app"), cluster.controller()
+    topic = cluster.create_on("t", [away], [here], min_insync_replicas="1")
+    use_up_epochs(cluster, "app")
+    with txn.Raw(cluster, "app") as producer:
+        assert producer.epoch == LAST_EPOCH
+        assert producer.produce(topic, b"first", 0, version=12).error == 0
+        cluster.stop(away)
+        assert producer.end(commit=True, version=5) == 0 and producer.epoch == 0
+        with cluster.connect(cluster.coordinator("group")) as conn:
+            assert [producer.produce(topic, b"second", 1, version=12).error,
+                    producer.commit_offset_first(conn, "group", topic, 1),
+                    producer.end(commit=False, version=5)] \
+                == [NOT_ENOUGH_REPLICAS, txn.COORDINATOR_LOADING, txn.CONCURRENT]
+        cluster.start(away)
+        until(lambda: producer.produce(topic, b"second", 1, version=12).error == 0)
+        until(lambda: producer.move() or producer.end(commit=True, version=5) == 0)
+    until(lambda: txn.is_settled(cluster, topic, 1), what="the end of the second")
+    assert txn.read_all(cluster, topic) == {0: ["first"], 1: ["second"]}
