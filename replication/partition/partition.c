@@ -193,6 +193,15 @@ static void result_duplicate(const struct batch_header *header, int64_t base_off
     out->log_append_time_ms = batch_is_log_append_time(header) ? append_time_ms : -1;
 }
 
+/* Producers take DUPLICATE_SEQUENCE_NUMBER for a success. The offset of that batch is forgotten, so
+ * it is surely replicated only if the producer's newest one is. */
+static bool acknowledges_early(struct partition *p, const struct batch_header *header,
+                               enum error_code err)
+{
+    return err == ERR_DUPLICATE_SEQUENCE_NUMBER &&
+           log_producer_last_offset(p->log, header->producer_id) >= partition_high_watermark(p);
+}
+
 enum log_producer_check partition_check_producer(struct partition *p,
                                                  const struct batch_header *header, int64_t wall_ms,
                                                  enum error_code *err, int64_t *base_offset,
@@ -226,7 +235,9 @@ enum error_code partition_append(struct partition *p, uint8_t *batch, size_t siz
             out->gap_of_before =
                 err == ERR_OUT_OF_ORDER_SEQUENCE_NUMBER &&
                 log_producer_last_offset(p->log, header->producer_id) < p->epoch_start_offset;
-            return err;
+            return acks == -1 && acknowledges_early(p, header, err)
+                       ? ERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND
+                       : err;
         }
     }
 

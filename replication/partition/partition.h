@@ -174,6 +174,7 @@ enum log_producer_check partition_check_producer(struct partition *p,
 /* Appends a validated batch, whose header the caller has decoded. acks is -1, 0 or 1.
  *   ERR_NOT_LEADER_OR_FOLLOWER   also during a handover
  *   ERR_NOT_ENOUGH_REPLICAS   only with acks=-1; nothing was appended
+ *   ERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND   an old duplicate that may not be replicated yet
  *   ERR_KAFKA_STORAGE_ERROR
  *   errors of the producer's state (producers.h) */
 enum error_code partition_append(struct partition *p, uint8_t *batch, size_t size,

@@ -1,10 +1,12 @@
 """What producers are told when their requests meet a failure."""
+import time
+
 import txn
 from millrace_cluster import until
-from raw import wire
+from raw import api, records, wire
 
 LAST_EPOCH = 32766
-NOT_ENOUGH_REPLICAS = 19
+NOT_ENOUGH_REPLICAS, DUPLICATE = 19, 46
 
 
 def bystander(cluster, name):
@@ -43,3 +45,22 @@ def test_a_producer_with_its_next_id_waits_for_the_markers_of_the_last_one(clust
         until(lambda: producer.move() or producer.end(commit=True, version=5) == 0)
     until(lambda: txn.is_settled(cluster, topic, 1), what="the end of the second")
     assert txn.read_all(cluster, topic) == {0: ["first"], 1: ["second"]}
+
+
+def test_an_old_batch_counts_as_a_duplicate_only_once_it_is_replicated(cluster):
+    """Producers take DUPLICATE_SEQUENCE_NUMBER for a success."""
+    leader = cluster.controller()
+    follower = min(set(cluster.ids()) - {leader})
+    topic = cluster.create_on("t", [leader, follower], min_insync_replicas="2")
+    with cluster.connect(leader) as first, cluster.connect(leader) as second:
+        producer = api.init_producer_id(first)
+        batches = [records.batch([b"%d" % n], producer=(producer.id, 0, n)) for n in range(6)]
+        cluster.pause(follower)
+        for batch in batches:
+            first.send(wire.PRODUCE, 7, api.produce_body(topic, batch))
+        time.sleep(0.1)
+        error = api.produce(second, topic, batches[0]).error
+        assert api.list_offsets(second, topic, -1).offset == 0
+        assert error not in (0, DUPLICATE)
+        cluster.resume(follower)
+        until(lambda: api.produce(second, topic, batches[0]).error == DUPLICATE)
