@@ -81,6 +81,10 @@ enum error_code txn_append_check(void *arg, struct partition *p)
     if (!batch_has_producer(h) || partition_role(p) != PARTITION_LEADER ||
         check_sequence(p, h, &err) != PRODUCER_OK)
         return ERR_NONE; /* the append itself returns the error */
+    /* A log takes any sequence number from a producer that it does not know. */
+    if (guard->counts_from_zero && h->base_sequence != 0 &&
+        !log_knows_producer(partition_log(p), h->producer_id))
+        return ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
     if (is_open(p, h) || !guard->verified)
         return is_open(p, h) == batch_is_transactional(h) ? ERR_NONE : ERR_INVALID_TXN_STATE;
     /* The marker that came meanwhile may be that of the transaction before. The client sends the
@@ -127,6 +131,7 @@ bool txn_append_must_wait(const struct txn_appends *ts, struct replica *r, struc
     guard->verified = false;
     if (!batch_is_transactional(h))
         return false;
+    guard->counts_from_zero = ts->req->header.api_version >= VERSION_ADDS;
     if (first_of(ts, r, h) != NULL)
         return true;
     struct opening opening = {.guard = guard};

@@ -26,13 +26,15 @@ void txn_batches_free(struct txn_batches *all);
 /* What a batch is checked against when it is appended. */
 struct txn_guard {
     const struct batch_header *header;
-    bool verified; /* the partition belongs to the transaction, as long as ... */
+    bool counts_from_zero; /* version 2: each transaction begins with sequence number 0 */
+    bool verified;         /* the partition belongs to the transaction, as long as ... */
     int64_t marker_offset;
     int32_t leader_epoch; /* ... these two have not changed */
 };
 
 /* For replica_append_checked(); `arg` is a struct txn_guard. Returns ERR_INVALID_TXN_STATE for a
- * transactional batch without an open transaction, and for any other batch while one is open. */
+ * transactional batch without an open transaction, and for any other batch while one is open.
+ * ERR_OUT_OF_ORDER_SEQUENCE_NUMBER: the first batch of its transaction is missing. */
 enum error_code txn_append_check(void *arg, struct partition *p);
 
 /* A batch that waits. The same producer's next batches for the partition, which are already under

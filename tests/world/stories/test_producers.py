@@ -6,7 +6,7 @@ from millrace_cluster import until
 from raw import api, records, wire
 
 LAST_EPOCH = 32766
-NOT_ENOUGH_REPLICAS, DUPLICATE = 19, 46
+NOT_ENOUGH_REPLICAS, OUT_OF_ORDER, DUPLICATE = 19, 45, 46
 
 
 def bystander(cluster, name):
@@ -64,3 +64,17 @@ def test_an_old_batch_counts_as_a_duplicate_only_once_it_is_replicated(cluster):
         assert error not in (0, DUPLICATE)
         cluster.resume(follower)
         until(lambda: api.produce(second, topic, batches[0]).error == DUPLICATE)
+
+
+def test_a_transactions_second_batch_does_not_overtake_its_first_in_version_2(cluster):
+    """The first one is still on its way to the former leader. It would be refused for ever."""
+    topic = cluster.create_topic("t")
+    with txn.Raw(cluster, "app") as producer:
+        def write(value, sequence):
+            producer.sequences[0, producer.epoch] = sequence
+            return producer.produce(topic, value, version=12).error
+
+        assert write(b"second", 1) == OUT_OF_ORDER
+        assert write(b"first", 0) == 0 and write(b"second", 1) == 0
+        assert producer.end(commit=True, version=5) == 0
+    assert txn.read_all(cluster, topic, 1)[0] == ["first", "second"]
