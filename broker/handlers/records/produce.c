@@ -141,6 +141,8 @@ static void append_kept(struct request *req, struct txn_append *a)
     struct produce_partition_result *out = a->out;
     if (a->err == ERR_NONE)
         a->err = append_to(req, a->r, a->batch, &a->guard, in->acks, out);
+    else
+        a->err = refuse(req, a->err, false);
     failure_count(a->r, a->err);
     if (a->err == ERR_NONE)
         return;

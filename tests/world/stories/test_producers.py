@@ -6,7 +6,7 @@ from millrace_cluster import until
 from raw import api, records, wire
 
 LAST_EPOCH = 32766
-NOT_ENOUGH_REPLICAS, OUT_OF_ORDER, DUPLICATE = 19, 45, 46
+NOT_LEADER, NOT_ENOUGH_REPLICAS, OUT_OF_ORDER, DUPLICATE = 6, 19, 45, 46
 
 
 def bystander(cluster, name):
@@ -78,3 +78,17 @@ def test_a_transactions_second_batch_does_not_overtake_its_first_in_version_2(cl
         assert write(b"first", 0) == 0 and write(b"second", 1) == 0
         assert producer.end(commit=True, version=5) == 0
     assert txn.read_all(cluster, topic, 1)[0] == ["first", "second"]
+
+
+def test_a_batch_that_waited_for_its_transaction_in_vain_leaves_no_gap(cluster):
+    """After OUT_OF_ORDER_SEQUENCE_NUMBER, librdkafka would have to abort."""
+    away, here = bystander(cluster, "app"), cluster.controller()
+    topic = cluster.create_on("t", [away], [here], min_insync_replicas="1")
+    with txn.Raw(cluster, "app") as producer, cluster.connect(here) as conn:
+        assert producer.add(topic, (0, 1)) == 0
+        assert producer.produce(topic, b"a", 1, conn=conn).error == 0
+        cluster.stop(away)
+        assert producer.end(commit=True) == 0
+        assert producer.produce(topic, b"b", 1, conn=conn).error == NOT_ENOUGH_REPLICAS
+        producer.sequences[1, producer.epoch] += 1
+        assert producer.produce(topic, b"c", 1, conn=conn).error == NOT_LEADER
