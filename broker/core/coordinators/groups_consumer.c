@@ -117,15 +117,15 @@ void groups_consumer_join(struct groups *gs, struct slice id, struct hosted_grou
     group_configure(gs, id, g, event.img);
     group_consumer_join(g->consumer, in, &event, fx);
     log_epoch(g, id, before);
-    group_downgrade(gs, id, g, &event, fx);
     group_event_end(&event);
 }
 
-void groups_consumer_sync(struct groups *gs, struct hosted_group *g, const struct group_sync *in,
-                          struct group_effects *fx)
+void groups_consumer_sync(struct groups *gs, struct slice id, struct hosted_group *g,
+                          const struct group_sync *in, struct group_effects *fx)
 {
     struct consumer_event event = group_event(gs);
     group_consumer_sync(g->consumer, in, &event, fx);
+    group_downgrade(gs, id, g, &event, fx);
     group_event_end(&event);
 }
 

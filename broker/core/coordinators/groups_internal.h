@@ -130,8 +130,8 @@ void group_turn_consumer(struct groups *gs, struct slice id, struct hosted_group
  * migration policy allows it. */
 bool group_upgrade(struct groups *gs, struct slice id, struct hosted_group *g,
                    const struct consumer_event *event, struct group_effects *fx);
-/* Turns the group into a classic one if all its members use the classic protocol. Call it after
- * each event. */
+/* Turns the group into a classic one if all its members use the classic protocol and share a
+ * generation. Call it after each event that removes a member, and after a SyncGroup. */
 void group_downgrade(struct groups *gs, struct slice id, struct hosted_group *g,
                      const struct consumer_event *event, struct group_effects *fx);
 /* Makes an event for a group of the consumer protocol. group_event_end() releases its image. */
@@ -159,8 +159,8 @@ bool group_subscribes(const struct hosted_group *g, struct slice topic);
 
 void groups_consumer_join(struct groups *gs, struct slice id, struct hosted_group *g,
                           const struct group_join *in, struct group_effects *fx);
-void groups_consumer_sync(struct groups *gs, struct hosted_group *g, const struct group_sync *in,
-                          struct group_effects *fx);
+void groups_consumer_sync(struct groups *gs, struct slice id, struct hosted_group *g,
+                          const struct group_sync *in, struct group_effects *fx);
 enum error_code groups_consumer_beat(struct groups *gs, struct hosted_group *g,
                                      struct slice member_id, struct slice instance_id,
                                      int32_t generation);

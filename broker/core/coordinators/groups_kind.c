@@ -207,7 +207,7 @@ void group_downgrade(struct groups *gs, struct slice id, struct hosted_group *g,
 {
     struct group_consumer *consumer = g->consumer;
     if (consumer == NULL || !group_consumer_is_classic_only(consumer) ||
-        !policy_allows(gs, "downgrade") ||
+        !group_consumer_shares_generation(consumer) || !policy_allows(gs, "downgrade") ||
         consumer->members_count > config_number(gs->parts.config, CONFIG_GROUP_SIZE_MAX))
         return;
     LOG_INFO("a group moves to the classic protocol", "group=" SLICE_FMT " members=%d epoch=%d",

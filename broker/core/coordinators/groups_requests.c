@@ -122,7 +122,7 @@ void groups_sync(struct groups *gs, struct request *req, struct slice id, struct
         group_wait_park(wait);
         in->token = wait;
         if (g->consumer != NULL)
-            groups_consumer_sync(gs, g, in, &o->fx);
+            groups_consumer_sync(gs, id, g, in, &o->fx);
         else
             group_classic_sync(&g->classic, in, clock_monotonic_ms(), &o->fx);
         group_outcome_apply(gs, slot, id, g, o);

@@ -179,10 +179,13 @@ void group_consumer_left(struct group_consumer *g, const struct consumer_event *
 int group_consumer_from_classic(struct group_consumer *g, struct group_classic *classic,
                                 const struct consumer_event *event,
                                 struct group_effects *fx) MUST_CHECK;
-/* True when the group has members and all of them use the classic protocol. Then
- * group_consumer_to_classic() can move them to an initialized classic group, which rebalances at
- * once. Free this group afterwards. */
+/* True when the group has members and all of them use the classic protocol. */
 bool group_consumer_is_classic_only(const struct group_consumer *g);
+/* True when all members have the same epoch and were told so. A classic group has one generation,
+ * and a member with another one would lose its partitions without a commit. */
+bool group_consumer_shares_generation(const struct group_consumer *g);
+/* When both are true, this moves the members to an initialized classic group, which rebalances at
+ * once. Free this group afterwards. */
 void group_consumer_to_classic(struct group_consumer *g, struct group_classic *classic,
                                const struct consumer_event *event, struct group_effects *fx);
 

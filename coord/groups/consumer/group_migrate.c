@@ -1,7 +1,7 @@
 /*
  * Moves a live group from one protocol to the other (KIP-848). A classic group becomes one of the
  * consumer protocol when the first member of that protocol joins. It becomes a classic one again
- * when the last such member has left.
+ * when the last such member has left, and the others have the same epoch.
  */
 #include <errno.h>
 
@@ -97,6 +97,25 @@ bool group_consumer_is_classic_only(const struct group_consumer *g)
     return g->members_count > 0;
 }
 
+static int32_t first_epoch(const struct group_consumer *g)
+{
+    return CONTAINER_OF(g->members.next, struct consumer_member, link)->epoch;
+}
+
+bool group_consumer_shares_generation(const struct group_consumer *g)
+{
+    LIST_FOR_EACH (a, &g->answers, struct consumer_answer, link) {
+        if (a->kind == GROUP_REPLY_JOIN)
+            return false;
+    }
+    CONSUMER_MEMBERS(m, g)
+    {
+        if (m->epoch != first_epoch(g))
+            return false;
+    }
+    return true;
+}
+
 static void member_downgrade(struct group_classic *classic, const struct consumer_member *from)
 {
     struct group_join in = {.instance_id = from->instance_id,
@@ -143,8 +162,7 @@ void group_consumer_to_classic(struct group_consumer *g, struct group_classic *c
     CONSUMER_MEMBERS(from, g)
     assignment_downgrade(classic, from, event->img);
     classic->state = GROUP_STABLE;
-    /* The newest epoch that members were told, so that they can commit before they join again. */
-    classic->generation = g->assignment_epoch;
+    classic->generation = first_epoch(g);
     classic->writes = g->writes;
     classic->writes_ended = g->writes_ended;
     consumer_answers_end(g, fx);

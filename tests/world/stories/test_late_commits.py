@@ -138,8 +138,6 @@ def test_commit_from_before_a_change_of_protocol_does_not_lower_the_offset(clust
         with cluster.connect(node) as new:
             assert commit(new, 30, me.generation) == 0
         assert other.join().error == 0
-        generation = me.generation
         if ends_as == "classic":
-            generation = other.epoch
             assert other.beat(epoch=-1).error == 0
-        assert commit(old, 20, generation) == NOT_AVAILABLE
+        assert commit(old, 20, me.generation) == NOT_AVAILABLE

@@ -1,0 +1,102 @@
+"""Members that restart, or change their protocol or their settings, one after the other."""
+import contextlib
+import time
+
+import pytest
+from confluent_kafka import Consumer
+
+from millrace_cluster import until
+from raw import consumer_groups, groups
+
+STATIC = {"group.instance.id": "i"}
+
+
+class Members(contextlib.AbstractContextManager):
+    """Consumers of the topic t in the group g, and what happened to them."""
+
+    def __init__(self, cluster):
+        self.cluster, self.running = cluster, []
+        self.read, self.lost = [], []
+
+    def __exit__(self, *_):
+        for consumer in self.running:
+            consumer.close()
+
+    def make(self, protocol, settings=None):
+        self.running.append(Consumer({
+            "bootstrap.servers": self.cluster.bootstrap(), "group.id": "g",
+            "group.protocol": protocol, "auto.offset.reset": "earliest",
+            "auto.commit.interval.ms": 600000, **(settings or {})}))
+        return self.running[-1]
+
+    def start(self, protocol, settings=None):
+        consumer = self.make(protocol, settings)
+        consumer.subscribe(["t"], on_lost=lambda _, partitions: self.lost.extend(partitions))
+        return consumer
+
+    def stop(self, consumer):
+        self.running.remove(consumer)
+        consumer.close()
+
+    def owned(self):
+        """Lets each consumer poll, and returns how many partitions it has."""
+        for consumer in self.running:
+            if (record := consumer.poll(0.05)) is not None:
+                assert record.error() is None
+                self.read.append(record.offset())
+        return [len(consumer.assignment()) for consumer in self.running]
+
+    def reach(self, *counts):
+        until(lambda: self.owned() == list(counts), what=f"members with {counts} partitions")
+
+
+@pytest.fixture
+def members(cluster):
+    cluster.create_topic("t", 6)
+    with Members(cluster) as made:
+        yield made
+
+
+def coordinator(cluster):
+    return cluster.connect(cluster.coordinator("g"))
+
+
+def described(cluster):
+    with coordinator(cluster) as conn:
+        return consumer_groups.describe(conn, "g")
+
+
+@pytest.mark.parametrize("strategy", ["range", "cooperative-sticky"])
+@pytest.mark.parametrize("ahead", ["nobody", "a classic member"])
+def test_a_member_that_is_behind_can_commit_when_its_group_becomes_classic(cluster, members,
+                                                                           strategy, ahead):
+    settings = {"partition.assignment.strategy": strategy}
+    members.start("classic", settings | {"heartbeat.interval.ms": 10000})
+    members.reach(6)
+    cluster.write("t", [b"once"] * 3)
+    until(lambda: members.owned() and len(members.read) == 3)
+    last = consumer_groups.Member(lambda: coordinator(cluster), "g", "last", ["t"])
+    assert last.join().error == 0
+    if ahead != "nobody":
+        members.start("classic", settings)
+        until(lambda: members.owned() and (g := described(cluster)).assignment_epoch > last.epoch
+              and any(m.epoch == g.epoch for m in g.members.values()))
+        time.sleep(0.1)  # it has its answers
+    assert last.beat(epoch=-1).error == 0
+    members.reach(*([6] if ahead == "nobody" else [3, 3]))
+    for _ in range(600):
+        members.owned()
+    assert (members.read, members.lost) == ([0, 1, 2], [])
+    with coordinator(cluster) as conn:
+        assert groups.describe_group(conn, "g").state == "Stable"  # it is a classic group
+
+
+def test_the_last_static_member_returns_to_the_classic_protocol_without_an_error(cluster, members):
+    members.start("classic")
+    members.reach(6)
+    static = members.start("consumer", STATIC)
+    members.reach(3, 3)
+    members.stop(static)
+    members.start("classic", STATIC)
+    until(lambda: members.owned() == [3, 3] and described(cluster).error != 0)
+    assert members.lost == []
