@@ -165,8 +165,8 @@ void group_consumer_join(struct group_consumer *g, const struct group_join *in,
 
 /* --- SyncGroup, Heartbeat --- */
 
-static enum error_code classic_find(const struct group_consumer *g, struct slice id,
-                                    struct slice instance_id, struct consumer_member **member)
+static enum error_code member_find(const struct group_consumer *g, struct slice id,
+                                   struct slice instance_id, struct consumer_member **member)
 {
     struct consumer_member *m = slice_is_null(instance_id)
                                     ? group_consumer_find(g, id)
@@ -174,9 +174,14 @@ static enum error_code classic_find(const struct group_consumer *g, struct slice
     *member = m;
     if (m == NULL)
         return ERR_UNKNOWN_MEMBER_ID;
-    if (!slice_equal(m->id, id))
-        return ERR_FENCED_INSTANCE_ID;
-    return m->is_classic ? ERR_NONE : ERR_UNKNOWN_MEMBER_ID;
+    return slice_equal(m->id, id) ? ERR_NONE : ERR_FENCED_INSTANCE_ID;
+}
+
+static enum error_code classic_find(const struct group_consumer *g, struct slice id,
+                                    struct slice instance_id, struct consumer_member **member)
+{
+    enum error_code err = member_find(g, id, instance_id, member);
+    return err == ERR_NONE && !(*member)->is_classic ? ERR_UNKNOWN_MEMBER_ID : err;
 }
 
 /* Tells the member to join again, and sets a deadline for that. */
@@ -267,10 +272,11 @@ enum error_code group_consumer_leave_classic(struct group_consumer *g, struct sl
                                              struct slice instance_id, struct group_effects *fx)
 {
     struct consumer_member *m;
-    enum error_code err = classic_find(g, id, instance_id, &m);
-    /* An administrator removes a static member by its instance id alone (KIP-345). */
+    enum error_code err = member_find(g, id, instance_id, &m);
+    /* An administrator removes members of both protocols, and a static one by its instance id alone
+     * (KIP-345). */
     if (err == ERR_FENCED_INSTANCE_ID && id.size == 0)
-        err = m->is_classic ? ERR_NONE : ERR_UNKNOWN_MEMBER_ID;
+        err = ERR_NONE;
     if (err == ERR_NONE) {
         group_note_consumer(fx, NOTE_LEFT, m, 0);
         consumer_member_remove(g, m);

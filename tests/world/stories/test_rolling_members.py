@@ -5,6 +5,7 @@ import time
 import pytest
 from confluent_kafka import Consumer
 
+from messages import ask
 from millrace_cluster import until
 from raw import consumer_groups, groups
 
@@ -100,3 +101,15 @@ def test_the_last_static_member_returns_to_the_classic_protocol_without_an_error
     members.start("classic", STATIC)
     until(lambda: members.owned() == [3, 3] and described(cluster).error != 0)
     assert members.lost == []
+
+
+@pytest.mark.parametrize("named", [{"member_id": "", "group_instance_id": "i"},
+                                   {"member_id": "dead", "group_instance_id": None}])
+def test_an_administrator_removes_a_member_of_the_consumer_protocol(cluster, members, named):
+    dead = consumer_groups.Member(lambda: coordinator(cluster), "g", "dead", ["t"], instance="i")
+    until(lambda: dead.join().error == 0)
+    with coordinator(cluster) as conn:
+        answer = ask(conn, "LeaveGroup", 4, group_id="g", members=[named])
+    assert answer["members"][0]["error_code"] == 0
+    members.start("consumer", STATIC)
+    members.reach(6)

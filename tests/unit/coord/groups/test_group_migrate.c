@@ -398,7 +398,7 @@ TEST(classic_members_are_checked_as_ever)
     assert_int_equal(
         group_consumer_leave_classic(&k->c->g, slice_from_text(k->clients[3].id), SLICE_NULL, &fx),
         ERR_NONE);
-    assert_int_equal(group_consumer_leave_classic(&k->c->g, SLICE("m0"), SLICE_NULL, &fx),
+    assert_int_equal(group_consumer_leave_classic(&k->c->g, SLICE("nobody"), SLICE_NULL, &fx),
                      ERR_UNKNOWN_MEMBER_ID);
     group_effects_deinit(&fx);
     mk_free(k);
