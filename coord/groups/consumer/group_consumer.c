@@ -144,11 +144,6 @@ static struct slice new_member_id(const struct consumer_heartbeat *in, char text
     return slice_from_text(text);
 }
 
-static bool is_full(const struct group_consumer *g, struct slice id)
-{
-    return g->members_count >= g->config.size_max && group_consumer_find(g, id) == NULL;
-}
-
 /* True when the member names all its fields. Then the answer has its whole assignment. */
 static bool is_whole(const struct consumer_heartbeat *in)
 {
@@ -201,7 +196,7 @@ void group_consumer_heartbeat(struct group_consumer *g, const struct consumer_he
         return;
     }
     struct slice id = in->member_id.size > 0 ? in->member_id : new_member_id(in, text);
-    if (is_full(g, id)) {
+    if (!consumer_has_room(g, id, in->instance_id)) {
         consumer_refuse(fx, in->token, ERR_GROUP_MAX_SIZE_REACHED,
                         "The consumer group has reached its maximum capacity.");
         return;

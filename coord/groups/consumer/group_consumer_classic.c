@@ -120,7 +120,7 @@ static enum error_code join_check(const struct group_consumer *g, const struct g
     if (in->session_timeout_ms < g->config.classic_session_min_ms ||
         in->session_timeout_ms > g->config.classic_session_max_ms)
         return ERR_INVALID_SESSION_TIMEOUT;
-    if (g->members_count >= g->config.size_max && group_consumer_find(g, id) == NULL)
+    if (!consumer_has_room(g, id, in->instance_id))
         return ERR_GROUP_MAX_SIZE_REACHED;
     if (!protocols_fit(g, in))
         return ERR_INCONSISTENT_GROUP_PROTOCOL;

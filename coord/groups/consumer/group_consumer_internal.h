@@ -38,6 +38,8 @@ void consumer_member_add(struct group_consumer *g, struct consumer_member *m);
 void consumer_member_remove(struct group_consumer *g, struct consumer_member *m);
 struct consumer_member *consumer_member_find_instance(const struct group_consumer *g,
                                                       struct slice instance_id);
+/* A static member that comes back under a new id has its place, also in a full group. */
+bool consumer_has_room(const struct group_consumer *g, struct slice id, struct slice instance_id);
 /* Updates the member from its heartbeat. Returns true when it subscribes to other topics than
  * before. */
 bool consumer_member_update(struct group_consumer *g, struct consumer_member *m,

@@ -161,6 +161,12 @@ struct consumer_member *consumer_member_find_instance(const struct group_consume
     return NULL;
 }
 
+bool consumer_has_room(const struct group_consumer *g, struct slice id, struct slice instance_id)
+{
+    return g->members_count < g->config.size_max || group_consumer_find(g, id) != NULL ||
+           (!slice_is_null(instance_id) && consumer_member_find_instance(g, instance_id) != NULL);
+}
+
 /* Notes for whom the member's expression is matched. Returns true when that changed. */
 static bool client_update(struct group_consumer *g, struct consumer_member *m,
                           const struct consumer_heartbeat *in)

@@ -113,3 +113,15 @@ def test_an_administrator_removes_a_member_of_the_consumer_protocol(cluster, mem
     assert answer["members"][0]["error_code"] == 0
     members.start("consumer", STATIC)
     members.reach(6)
+
+
+@pytest.mark.parametrize("settings", [{"group_consumer_max_size": 2}])
+@pytest.mark.parametrize("protocol", ["classic", "consumer"])
+def test_a_static_member_restarts_in_a_full_group(members, protocol):
+    members.start("consumer")
+    members.reach(6)
+    static = members.start(protocol, STATIC)
+    members.reach(3, 3)
+    members.stop(static)
+    members.start(protocol, STATIC)
+    members.reach(3, 3)
