@@ -241,16 +241,15 @@ enum error_code group_consumer_check_commit(const struct group_consumer *g,
         return ERR_UNSUPPORTED_VERSION;
     if (in->epoch == m->epoch)
         return ERR_NONE;
-    if (m->is_classic)
-        return ERR_ILLEGAL_GENERATION;
+    enum error_code stale = m->is_classic ? ERR_ILLEGAL_GENERATION : ERR_STALE_MEMBER_EPOCH;
     if (in->epoch > m->epoch || in->epoch < 0)
-        return ERR_STALE_MEMBER_EPOCH;
+        return stale;
     FOR_EACH (p, in->partitions, in->partitions_count) {
         const struct set_partition *has = consumer_member_holds(m, p->topic, p->index);
         if (has == NULL || has->epoch > in->epoch)
-            return ERR_STALE_MEMBER_EPOCH;
+            return stale;
     }
-    return in->partitions_count > 0 ? ERR_NONE : ERR_STALE_MEMBER_EPOCH;
+    return in->partitions_count > 0 ? ERR_NONE : stale;
 }
 
 enum error_code group_consumer_check_fetch(const struct group_consumer *g, struct slice member_id,

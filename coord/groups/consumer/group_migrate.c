@@ -56,6 +56,8 @@ static int member_upgrade(struct group_consumer *g, const struct group_classic *
         m->session_deadline_ms = event->now_ms + from->session_timeout_ms;
         rc = partitions_fill(from, event->img, &sub, taken, &m->assigned);
         partition_set_copy(&m->target, &m->assigned);
+        FOR_EACH (p, m->assigned.items, m->assigned.count)
+            p->epoch = classic->generation;
         partition_set_add(taken, &m->assigned);
         partition_set_deinit(&sub.owned);
     }

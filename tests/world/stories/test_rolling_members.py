@@ -3,13 +3,14 @@ import contextlib
 import time
 
 import pytest
-from confluent_kafka import Consumer
+from confluent_kafka import Consumer, KafkaException, TopicPartition
 
 from messages import ask
 from millrace_cluster import until
 from raw import consumer_groups, groups
 
 STATIC = {"group.instance.id": "i"}
+COOPERATIVE = {"partition.assignment.strategy": "cooperative-sticky"}
 
 
 class Members(contextlib.AbstractContextManager):
@@ -125,3 +126,27 @@ def test_a_static_member_restarts_in_a_full_group(members, protocol):
     members.stop(static)
     members.start(protocol, STATIC)
     members.reach(3, 3)
+
+
+def test_a_classic_member_keeps_its_partitions_if_it_commits_while_it_joins(cluster, members):
+    old = members.start("classic", COOPERATIVE)
+    members.reach(6)
+    members.start("consumer")
+    members.reach(3, 3)
+    members.start("consumer")
+    keeps = min(old.assignment(), key=lambda p: p.partition)
+    refused = []
+
+    def commit_and_look():
+        for _ in range(20):
+            try:
+                old.commit(offsets=[TopicPartition("t", keeps.partition, 0)], asynchronous=False)
+            except KafkaException as error:
+                refused.append(error.args[0].name())
+            old.poll(0)
+        for consumer in members.running:
+            consumer.poll(0)
+        return [len(consumer.assignment()) for consumer in members.running] == [2, 2, 2]
+
+    until(commit_and_look, pause_s=0)
+    assert (refused, members.lost) == ([], [])

@@ -404,6 +404,29 @@ TEST(classic_members_are_checked_as_ever)
     mk_free(k);
 }
 
+TEST(an_older_generation_commits_only_what_the_member_had_then_and_still_has)
+{
+    struct migrate_kit *k = mk_new();
+    two_classic(k);
+    struct set_partition p = {.topic = ck_topic_id(k->c, "a")};
+    struct consumer_commit commit = {.member_id = slice_from_text(k->clients[0].id),
+                                     .epoch = k->classic.generation,
+                                     .partitions = &p,
+                                     .partitions_count = 1};
+    assert_int_equal(upgrade(k), 0);
+    ck_join(k->c, 0, "a");
+    rounds(k);
+    for (p.index = 0; p.index < 6; p.index++) {
+        bool has = partition_set_find(&k->clients[0].has, p.topic, p.index) != NULL;
+        assert_int_equal(group_consumer_check_commit(&k->c->g, &commit),
+                         has ? ERR_NONE : ERR_ILLEGAL_GENERATION);
+    }
+    p = k->clients[0].has.items[0];
+    commit.epoch--;
+    assert_int_equal(group_consumer_check_commit(&k->c->g, &commit), ERR_ILLEGAL_GENERATION);
+    mk_free(k);
+}
+
 TEST(a_classic_member_that_does_not_rejoin_or_sync_is_out)
 {
     struct migrate_kit *k = mk_new();
