@@ -41,7 +41,7 @@ struct consumer_member *consumer_member_find_instance(const struct group_consume
 /* A static member that comes back under a new id has its place, also in a full group. */
 bool consumer_has_room(const struct group_consumer *g, struct slice id, struct slice instance_id);
 /* Updates the member from its heartbeat. Returns true when it subscribes to other topics than
- * before. */
+ * before, or when its choice has changed the group's assignor. */
 bool consumer_member_update(struct group_consumer *g, struct consumer_member *m,
                             const struct consumer_heartbeat *in);
 bool consumer_names_have(const struct consumer_names *names, struct slice name);

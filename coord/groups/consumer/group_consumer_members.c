@@ -1,6 +1,7 @@
 /* Members of a group of the consumer protocol, and their subscriptions. */
 #include <stdlib.h>
 
+#include "coord/groups/consumer/assignor.h"
 #include "coord/groups/consumer/group_consumer_internal.h"
 #include "proto/base/order.h"
 
@@ -188,7 +189,6 @@ bool consumer_member_update(struct group_consumer *g, struct consumer_member *m,
     bool changed = group_slice_update(&m->rack, in->rack);
     changed |= group_slice_update(&m->instance_id, in->instance_id);
     changed |= group_slice_update(&m->client_id, in->client_id);
-    changed |= group_slice_update(&m->assignor, in->assignor);
     if (in->rebalance_timeout_ms >= 0 && in->rebalance_timeout_ms != m->rebalance_timeout_ms) {
         m->rebalance_timeout_ms = in->rebalance_timeout_ms;
         changed = true;
@@ -204,6 +204,12 @@ bool consumer_member_update(struct group_consumer *g, struct consumer_member *m,
         names = old;
     }
     consumer_names_free(&names);
+    if (!slice_is_null(in->assignor) && !slice_equal(m->assignor, in->assignor)) {
+        assignor *before = others ? NULL : assignor_find(group_consumer_assignor(g));
+        group_slice_set(&m->assignor, in->assignor);
+        others = others || assignor_find(group_consumer_assignor(g)) != before;
+        changed = true;
+    }
     if (changed || others)
         consumer_member_changed(g, m);
     return others;

@@ -150,3 +150,20 @@ def test_a_classic_member_keeps_its_partitions_if_it_commits_while_it_joins(clus
 
     until(commit_and_look, pause_s=0)
     assert (refused, members.lost) == ([], [])
+
+
+def test_static_members_change_their_assignor_by_a_restart(cluster, members):
+    def start(name, assignor):
+        return members.start("consumer", {"group.instance.id": name,
+                                          "group.remote.assignor": assignor})
+
+    b = start("b", "uniform")
+    members.reach(6)
+    a = start("a", "uniform")
+    members.reach(3, 3)
+    for consumer, name in ((a, "a"), (b, "b")):
+        members.stop(consumer)
+        start(name, "range")
+        members.reach(3, 3)
+    until(lambda: members.owned() and
+          {p.partition for p in members.running[0].assignment()} == {0, 1, 2}, what="ranges")
