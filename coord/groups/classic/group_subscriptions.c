@@ -37,9 +37,9 @@ bool group_offset_expired(const struct group_classic *g, int64_t since_ms,
                           int64_t retention_ms)
 {
     int64_t from_ms = offset->commit_time_ms;
-    if (g != NULL && g->state == GROUP_EMPTY && !slice_is_null(g->protocol_type))
+    if (g != NULL && g->state == GROUP_EMPTY)
         from_ms = MAX(from_ms, since_ms);
-    else if (g != NULL && g->state != GROUP_EMPTY && g->state != GROUP_STABLE)
+    else if (g != NULL && g->state != GROUP_STABLE)
         return false;
     else if (g != NULL && g->state == GROUP_STABLE &&
              (!slice_equals_text(g->protocol_type, "consumer") ||

@@ -167,3 +167,19 @@ def test_static_members_change_their_assignor_by_a_restart(cluster, members):
         members.reach(3, 3)
     until(lambda: members.owned() and
           {p.partition for p in members.running[0].assignment()} == {0, 1, 2}, what="ranges")
+
+
+@pytest.mark.parametrize("settings", [{"offsets_retention_minutes": 5,
+                                       "offsets_retention_check_interval_ms": 10000}])
+def test_a_classic_member_that_is_refused_does_not_make_offsets_expire(cluster, members):
+    consumer = members.start("consumer")
+    members.reach(6)
+    consumer.commit(offsets=[TopicPartition("t", 0, 0)], asynchronous=False)
+    for _ in range(40):
+        time.sleep(10)
+        members.owned()
+    members.stop(consumer)
+    with coordinator(cluster) as conn:
+        assert groups.join_group(conn, "g", session_ms=1).error == 26  # INVALID_SESSION_TIMEOUT
+        time.sleep(30)
+        assert groups.offset_fetch(conn, "g", {"t": [0]})["t", 0].offset == 0
