@@ -193,18 +193,22 @@ bool consumer_member_update(struct group_consumer *g, struct consumer_member *m,
         m->rebalance_timeout_ms = in->rebalance_timeout_ms;
         changed = true;
     }
-    bool others = group_slice_update(&m->regex, in->regex);
+    /* A member that joins names all that it wants. It does not know what the member wanted whose
+     * place it takes. */
+    bool joins = in->epoch == 0;
+    bool others =
+        group_slice_update(&m->regex, joins && in->regex.size == 0 ? SLICE("") : in->regex);
     changed |= client_update(g, m, in);
     struct consumer_names names = {0};
-    if (in->topics_count >= 0) {
-        consumer_names_set(&names, in->topics, in->topics_count);
+    if (joins || in->topics_count >= 0) {
+        consumer_names_set(&names, in->topics, MAX(in->topics_count, 0));
         others |= !names_equal(&names, &m->topics);
         struct consumer_names old = m->topics;
         m->topics = names;
         names = old;
     }
     consumer_names_free(&names);
-    if (!slice_is_null(in->assignor) && !slice_equal(m->assignor, in->assignor)) {
+    if ((joins || !slice_is_null(in->assignor)) && !slice_equal(m->assignor, in->assignor)) {
         assignor *before = others ? NULL : assignor_find(group_consumer_assignor(g));
         group_slice_set(&m->assignor, in->assignor);
         others = others || assignor_find(group_consumer_assignor(g)) != before;

@@ -183,3 +183,19 @@ def test_a_classic_member_that_is_refused_does_not_make_offsets_expire(cluster, 
         assert groups.join_group(conn, "g", session_ms=1).error == 26  # INVALID_SESSION_TIMEOUT
         time.sleep(30)
         assert groups.offset_fetch(conn, "g", {"t": [0]})["t", 0].offset == 0
+
+
+def test_a_static_member_does_not_inherit_a_pattern_or_an_assignor(cluster, members):
+    """Java's consumer leaves out the fields that it does not use."""
+    cluster.create_topic("former", 1)
+
+    def join(name, **fields):
+        member = consumer_groups.Member(lambda: coordinator(cluster), "g", name, instance="i",
+                                        **fields)
+        until(lambda: member.join().error == 0)
+        return member
+
+    assert join("old", topics=[], regex="form.*", assignor="range").beat(epoch=-2).error == 0
+    new = join("new", topics=["t"])
+    until(lambda: new.beat() and described(cluster).state == "Stable")
+    assert (len(new.partitions()), described(cluster).assignor) == (6, "uniform")

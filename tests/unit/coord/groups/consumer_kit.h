@@ -244,7 +244,7 @@ static inline struct ck_answer *ck_send(struct consumer_kit *k, struct consumer_
  * assignment. */
 static inline void ck_obey(struct ck_member *m, const struct ck_answer *a)
 {
-    if (a->err != ERR_NONE)
+    if (!a->came || a->err != ERR_NONE)
         return;
     m->epoch = a->epoch;
     if (!a->told)
