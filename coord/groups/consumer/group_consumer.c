@@ -84,7 +84,9 @@ static struct refusal find_static(struct group_consumer *g, const struct consume
     struct consumer_member *m = group_consumer_find(g, id); /* usually this is the member */
     if (m == NULL || slice_is_null(m->instance_id) || !slice_equal(m->instance_id, in->instance_id))
         m = consumer_member_find_instance(g, in->instance_id);
-    if (in->epoch == 0)
+    /* The member itself joins again if it was fenced, or has missed the answer to its joining. */
+    bool is_in = m != NULL && slice_equal(m->id, id) && m->epoch != CONSUMER_EPOCH_LEAVE_STATIC;
+    if (in->epoch == 0 && !is_in)
         return join_static(g, id, m, member);
     if (m == NULL)
         return (struct refusal){ERR_UNKNOWN_MEMBER_ID, "The instance id is unknown."};

@@ -52,6 +52,8 @@ INTENDED = [
     r"^share_group_heartbeat step 5: answer\.heartbeat_interval_ms: 100,",
     # A member of a streams group that has missed an answer gets its tasks again.
     r"^streams_group_heartbeat step 8: answer\.\w+_tasks: \d, in Kafka None",
+    # A static member may join again under its own member id. Kafka's error is fatal for clients.
+    r"^static_members step 3: ",
     # A missing feature cannot be enabled (kraft.version). A feature that is always on cannot be
     # disabled (eligible.leader.replicas.version).
     r"what_is_served step 1: answer\[0\].min_version: 1, in Kafka 0",

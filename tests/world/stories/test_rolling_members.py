@@ -7,8 +7,10 @@ from confluent_kafka import Consumer, KafkaException, TopicPartition
 
 from messages import ask
 from millrace_cluster import until
+from model import MODEL
 from raw import consumer_groups, groups
 
+CLIENTS = 0  # the host of this program
 STATIC = {"group.instance.id": "i"}
 COOPERATIVE = {"partition.assignment.strategy": "cooperative-sticky"}
 
@@ -199,3 +201,15 @@ def test_a_static_member_does_not_inherit_a_pattern_or_an_assignor(cluster, memb
     new = join("new", topics=["t"])
     until(lambda: new.beat() and described(cluster).state == "Stable")
     assert (len(new.partitions()), described(cluster).assignor) == (6, "uniform")
+
+
+def test_a_static_member_joins_again_if_its_coordinator_dies_before_the_answer(cluster, members):
+    consumer = members.make("consumer", STATIC | {"socket.timeout.ms": 10000})
+    consumer.committed([TopicPartition("t", 0)])  # it is connected now
+    node = cluster.coordinator("g")
+    MODEL.links[node][CLIENTS].is_cut = True
+    consumer.subscribe(["t"])
+    time.sleep(2)
+    cluster.cut_power(node)
+    assert len(until(lambda: described(cluster).members)) == 1
+    members.reach(6)

@@ -403,7 +403,7 @@ TEST(an_instance_that_is_there_cannot_be_taken)
     k->members[0].instance = k->members[1].instance = "i0";
     ck_join(k, 0, "a");
     assert_int_equal(ck_join(k, 1, "a")->err, ERR_UNRELEASED_INSTANCE_ID);
-    assert_int_equal(ck_join_again(k, 0)->err, ERR_UNRELEASED_INSTANCE_ID); /* as in Kafka */
+    assert_int_equal(ck_join_again(k, 0)->assignment.count, 4); /* but by the member itself */
     k->members[1].instance = "i1";
     k->members[1].epoch = 2;
     assert_int_equal(ck_beat(k, 1)->err, ERR_UNKNOWN_MEMBER_ID);
