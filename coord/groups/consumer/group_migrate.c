@@ -21,12 +21,15 @@ static struct slice subscription_of(const struct group_classic *classic,
 
 /* The member's partitions: those that it was assigned, and those that it says it has. During a
  * rebalance it may have no assignment yet. */
-static int partitions_fill(const struct group_member *from, const struct image *img,
-                           const struct embedded_subscription *sub,
+static int partitions_fill(const struct group_classic *classic, const struct group_member *from,
+                           const struct image *img, const struct embedded_subscription *sub,
                            const struct partition_set *taken, struct partition_set *out)
 {
     bool custom = false;
-    if (embedded_assignment_decode(from->assignment, img, out, &custom) < 0 || custom)
+    if (embedded_assignment_decode(from->assignment, img, out, &custom) < 0)
+        return -EBADMSG;
+    /* With this assignor, librdkafka's leader sends data that no member needs. */
+    if (custom && !slice_equals_text(classic->protocol_name, "cooperative-sticky"))
         return -EBADMSG;
     partition_set_sort(out);
     partition_set_add(out, &sub->owned);
@@ -54,7 +57,7 @@ static int member_upgrade(struct group_consumer *g, const struct group_classic *
         consumer_names_set(&m->topics, sub.topics, sub.topics_count);
         consumer_classic_set(m, from->session_timeout_ms, from->protocols, from->protocols_count);
         m->session_deadline_ms = event->now_ms + from->session_timeout_ms;
-        rc = partitions_fill(from, event->img, &sub, taken, &m->assigned);
+        rc = partitions_fill(classic, from, event->img, &sub, taken, &m->assigned);
         partition_set_copy(&m->target, &m->assigned);
         FOR_EACH (p, m->assigned.items, m->assigned.count)
             p->epoch = classic->generation;

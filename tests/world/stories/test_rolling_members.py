@@ -213,3 +213,13 @@ def test_a_static_member_joins_again_if_its_coordinator_dies_before_the_answer(c
     cluster.cut_power(node)
     assert len(until(lambda: described(cluster).members)) == 1
     members.reach(6)
+
+
+def test_a_cooperative_group_of_librdkafka_moves_to_the_consumer_protocol(members):
+    members.start("classic", COOPERATIVE)
+    members.reach(6)
+    members.start("classic", COOPERATIVE)
+    members.reach(3, 3)  # from its second assignment on, a member's assignment has data
+    members.start("consumer")
+    members.reach(2, 2, 2)
+    assert members.lost == []
