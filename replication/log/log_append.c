@@ -98,6 +98,7 @@ int log_note_producer(struct log *log, struct segment *seg, const struct batch_h
 {
     struct control_record marker;
     struct aborted_txn aborted;
+    producers_see(&log->producers, h);
     if (!batch_is_control(h) || !batch_has_producer(h) ||
         batch_control_decode(batch, &marker) != 0 ||
         (marker.type != CONTROL_ABORT && marker.type != CONTROL_COMMIT)) {

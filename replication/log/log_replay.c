@@ -107,7 +107,7 @@ int log_rebuild_producers(struct log *log, int64_t txns_from, int64_t now_ms)
     int64_t from = load_snapshot(log, MIN(end, txns_from));
     if (from < 0)
         return (int)from;
-    log->producers.snapshot_offset = from;
+    log->producers.snapshot_offset = log->producers.end_offset = from;
     for (size_t i = log_segment_floor(log, txns_from); i < log->segments.count; i++) {
         int err =
             txns_from < end ? txn_index_truncate(&log->segments.items[i]->txns, txns_from) : 0;

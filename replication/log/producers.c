@@ -34,7 +34,7 @@ void producers_deinit(struct producers *ps)
         free(entry->value);
     map_deinit(&ps->by_id);
     vec_deinit(&ps->txns);
-    ps->snapshot_offset = 0;
+    ps->snapshot_offset = ps->end_offset = ps->gap_end_offset = 0;
 }
 
 static struct producer *find(const struct producers *ps, int64_t id)
@@ -170,12 +170,20 @@ static void begin_txn(struct producers *ps, struct producer *p, int64_t first_of
 static void take_epoch(struct producer *p, const struct batch_header *batch, int64_t now_ms)
 {
     p->last_used_ms = now_ms;
+    p->written_ms = MAX(p->written_ms, batch->max_timestamp);
     p->idle_ms = -1;
     if (batch->producer_epoch == p->epoch)
         return;
     p->epoch = batch->producer_epoch;
     p->batches_count = 0;
     p->sequences_known = 0;
+}
+
+void producers_see(struct producers *ps, const struct batch_header *batch)
+{
+    if (batch->base_offset > ps->end_offset)
+        ps->gap_end_offset = batch->base_offset;
+    ps->end_offset = batch_next_offset(batch);
 }
 
 void producers_update(struct producers *ps, const struct batch_header *batch, int64_t now_ms)
@@ -240,6 +248,12 @@ int64_t producers_first_unstable(struct producers *ps, int64_t high_watermark)
     return keep > 0 ? ps->txns.items[0].first_offset : INT64_MAX;
 }
 
+static bool may_lack_batches(const struct producers *ps, const struct producer *p)
+{
+    const struct producer_batch *last = last_batch(p);
+    return (last != NULL ? last->base_offset : 0) < ps->gap_end_offset;
+}
+
 void producers_expire(struct producers *ps, int64_t now_ms, int64_t expiration_ms)
 {
     VEC(int64_t) expired = {0};
@@ -249,7 +263,8 @@ void producers_expire(struct producers *ps, int64_t now_ms, int64_t expiration_m
     MAP_FOR_EACH (entry, &ps->by_id) {
         struct producer *p = entry->value;
         p->idle_ms = p->idle_ms < 0 ? 0 : p->idle_ms + passed_ms;
-        if (p->txn_first_offset < 0 && p->idle_ms >= expiration_ms)
+        int64_t age_ms = may_lack_batches(ps, p) ? now_ms - p->written_ms : 0;
+        if (p->txn_first_offset < 0 && MAX(p->idle_ms, age_ms) >= expiration_ms)
             vec_push(&expired, p->id);
     }
     FOR_EACH (id, expired.items, (ptrdiff_t)expired.count)
@@ -340,6 +355,7 @@ static void entry_decode(struct producers *ps, const uint8_t *at)
         p->batches_count = 0;
     p->epoch = epoch;
     p->last_used_ms = (int64_t)wire_load(at + 26, 8);
+    p->written_ms = MAX(p->last_used_ms, (int64_t)0);
     p->coordinator_epoch = (int32_t)wire_load(at + 34, 4);
     int64_t txn_first_offset = (int64_t)wire_load(at + 38, 8);
     if (txn_first_offset >= 0 && p->txn_first_offset < 0)

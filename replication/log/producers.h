@@ -28,6 +28,7 @@ struct producer_batch {
 struct producer {
     int64_t id;
     int64_t last_used_ms;
+    int64_t written_ms; /* the largest timestamp of its batches and markers, or a snapshot's time */
     /* Counted by producers_expire(); -1: it was used since the last call. */
     int64_t idle_ms;
     int64_t txn_first_offset; /* first offset of the open transaction; -1: none */
@@ -55,6 +56,8 @@ struct producers {
     /* Of the snapshot that this state was built from; 0: none. A snapshot has only the open
      * transactions. So `txns` lacks those that ended below it, also above the high watermark. */
     int64_t snapshot_offset;
+    int64_t end_offset;     /* of the last batch that was seen */
+    int64_t gap_end_offset; /* below it, batches were missing when this state was built; or 0 */
 };
 
 void producers_deinit(struct producers *ps); /* also leaves it empty and valid */
@@ -63,6 +66,8 @@ void producers_deinit(struct producers *ps); /* also leaves it empty and valid *
 enum log_producer_check producers_check(const struct producers *ps,
                                         const struct batch_header *batch, enum error_code *err,
                                         int64_t *base_offset, int64_t *append_time_ms);
+/* Call this for every batch, before one of the next two. */
+void producers_see(struct producers *ps, const struct batch_header *batch);
 /* Call this when a batch was appended, or was found in the log. Batches without a producer id
  * change nothing. Of control batches, only the producer epoch counts here. */
 void producers_update(struct producers *ps, const struct batch_header *batch, int64_t now_ms);
@@ -82,7 +87,11 @@ int64_t producer_last_offset(const struct producer *p);
 int64_t producer_last_offset_below(const struct producer *p, int64_t end_offset);
 /* Forgets producers that were not used for expiration_ms and have no open transaction. To be called
  * periodically. Idle time is the sum of the times between calls. So if the clock was years behind
- * and is corrected, producers that were just used are not forgotten. */
+ * and is corrected, producers that were just used are not forgotten.
+ *
+ * Compaction removes the last batch of a forgotten producer, and may keep an earlier one. A state
+ * that is built from what is left would refuse that producer's next batch. So if there is a gap
+ * after a producer's last batch, its timestamps count too. */
 void producers_expire(struct producers *ps, int64_t now_ms, int64_t expiration_ms);
 
 /* Appends a snapshot. */

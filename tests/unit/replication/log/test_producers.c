@@ -31,6 +31,7 @@ static struct batch_header batch(int16_t epoch, int32_t sequence, int32_t record
 static void add(int16_t epoch, int32_t sequence, int32_t records, int64_t offset)
 {
     struct batch_header h = batch(epoch, sequence, records, offset);
+    producers_see(&ps, &h);
     producers_update(&ps, &h, 1000);
 }
 
@@ -179,6 +180,21 @@ PRODUCERS_TEST(unused_producers_expire)
     producers_expire(&ps, 2000, 1000);
     assert_int_equal(ps.by_id.count, 0);
     assert_int_equal(check(0, 17, 1), OK);
+}
+
+PRODUCERS_TEST(old_timestamps_count_only_if_a_gap_follows)
+{
+    add(0, 0, 1, 10); /* at time 5010 */
+    producers_expire(&ps, 6010, 1000);
+    assert_int_equal(check(0, 0, 1), 10);
+    producers_see(&ps, &(struct batch_header){.base_offset = 11});
+    producers_expire(&ps, 6010, 1000);
+    assert_int_equal(check(0, 0, 1), 10);
+    producers_see(&ps, &(struct batch_header){.base_offset = 13});
+    producers_expire(&ps, 6010, 1001);
+    assert_int_equal(check(0, 0, 1), 10);
+    producers_expire(&ps, 6010, 1000);
+    assert_int_equal(check(0, 2, 1), OK);
 }
 
 PRODUCERS_TEST(a_clock_that_was_wrong_makes_no_producer_forgotten)
