@@ -190,6 +190,8 @@ struct log_read {
     int64_t first_offset; /* base offset of the first batch */
     int64_t end_offset;   /* of the last batch, with tells_end; 0: not known */
     int64_t tiered_end;   /* not 0: the range is from the store, and ends at this offset */
+    bool is_full;         /* the next batch does not fit into bytes_max */
+    bool is_behind;       /* a later segment has offsets that may be read */
     bool unread;          /* these bytes were not read since the log was opened: see first_read.h */
     /* How often the log was truncated; a later truncation may have changed the bytes. */
     int64_t truncations;

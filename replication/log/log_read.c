@@ -69,7 +69,7 @@ static int find_boundary(struct log *log, struct segment *seg, int64_t from, int
 
 /* Finds where to stop reading: at the end of a batch, below limit_offset and within bytes_max. */
 static int find_stop(struct log *log, struct segment *seg, int64_t start, int64_t limit_offset,
-                     const struct log_read_limits *limits, int64_t *stop)
+                     const struct log_read_limits *limits, int64_t *stop, bool *is_full)
 {
     int64_t base_offset;
     *stop = seg->size;
@@ -80,6 +80,7 @@ static int find_stop(struct log *log, struct segment *seg, int64_t start, int64_
     }
     if (*stop - start <= limits->bytes_max)
         return 0;
+    *is_full = true;
     int64_t boundary;
     int err = find_boundary(log, seg, start, start + MAX(limits->bytes_max, 0), &boundary);
     if (err != 0)
@@ -161,7 +162,7 @@ enum error_code log_read(struct log *log, int64_t offset, const struct log_read_
     }
     if (found == 0 || (found > 0 && base_offset >= limit))
         return ERR_NONE;
-    int err = found < 0 ? found : find_stop(log, seg, start, limit, limits, &stop);
+    int err = found < 0 ? found : find_stop(log, seg, start, limit, limits, &stop, &out->is_full);
     log->suspicion |= seg->suspect;
     if (err == 0 && stop <= start)
         return ERR_NONE;
@@ -173,6 +174,7 @@ enum error_code log_read(struct log *log, int64_t offset, const struct log_read_
     if (err != 0)
         return log_read_error(log, "read", err);
     out->first_offset = base_offset;
+    out->is_behind = seg->end_offset < limit;
     if (limits->tells_end)
         out->end_offset = last_end_offset(log, seg, start, start + out->range.size);
     out->truncations = log->truncations;

@@ -391,7 +391,8 @@ static void round_run(struct request *req)
         wait_ms += MAX(least_ms - MAX(in->max_wait_ms, 0), (int64_t)0);
         enough = MAX(enough, 1);
     }
-    bool due = round.failed || round.bytes >= enough || wait_ms <= 0 || st->interrupted;
+    bool has_enough = round.bytes + round.unfilled_bytes >= enough;
+    bool due = round.failed || has_enough || wait_ms <= 0 || st->interrupted;
     if (due || request_room(req) != ERR_NONE) {
         if (!due) /* the next request waits instead, in the socket */
             conn_mute(req->conn, MIN(wait_ms, (int64_t)PAUSE_MS_MAX));

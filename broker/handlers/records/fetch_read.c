@@ -83,7 +83,8 @@ static void read_fill(struct request *req, const struct partition_read *read,
     *file = read->log.range;
     o->records.file = file;
     int64_t aborted = MAX(o->aborted_transactions_count, 0) * ABORTED_SIZE;
-    round->failed = round->failed || read->log.tiered_end > 0; /* waiting would add nothing */
+    /* A read ends with its segment or its piece of the store, so waiting would add nothing. */
+    round->failed = round->failed || read->log.is_behind || read->log.tiered_end > 0;
     round->bytes += file->size;
     round->memory_bytes += file->bytes != NULL ? file->size : 0;
     round->bytes_left -= (int32_t)MIN(round->bytes_left, file->size + aborted);
@@ -282,6 +283,8 @@ static enum error_code read_one(struct request *req, const struct fetch_state *s
         read.log.purges.end_offset > 0)
         o->snapshot_id = (struct fetch_snapshot_id){.end_offset = read.log.purges.end_offset,
                                                     .epoch = read.log.purges.count};
+    if (err == ERR_NONE && read.log.is_full)
+        round->unfilled_bytes += MAX(want.bytes_max - read.log.range.size, 0);
     st->ends[i] = read.end;
     if (err == ERR_NONE && fetch_streams(st, w))
         o->stream =

@@ -31,12 +31,14 @@ struct fetch_state {
 struct fetch_round {
     struct watcher *watcher; /* the session's, with a reference; NULL: there is none */
     int64_t bytes;
+    /* The rest of each limit that the next batch would exceed. It counts for min_bytes. */
+    int64_t unfilled_bytes;
     int32_t bytes_left, memory_bytes;
     struct cold_reads *cold; /* NULL: there is nothing to load */
     int cold_count;          /* partitions that were put off for the disk */
     bool awaits_store;
-    /* A partition has news that must not wait: an error, a diverging epoch, a better replica, or a
-     * new watermark for a follower that consumers read from. */
+    /* A partition has news that must not wait: an error, a diverging epoch, a better replica, a
+     * new watermark for a follower that consumers read from, or records before its last segment. */
     bool failed;
 };
 
