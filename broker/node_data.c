@@ -13,6 +13,7 @@
 #include "broker/core/cluster/folders.h"
 #include "broker/core/cluster/wiring.h"
 #include "broker/core/config/node_settings.h"
+#include "coord/image/topic_config.h"
 #include "coord/metadata/voters.h"
 #include "coord/quorum/addresses.h"
 #include "proto/base/clock.h"
@@ -188,6 +189,11 @@ void node_data_warn_overruled(const struct node *n)
                      "key=" SLICE_FMT " file=" SLICE_FMT " cluster=" SLICE_FMT
                      " change=kafka-configs",
                      SLICE_ARG(config->name), SLICE_ARG(config->value), SLICE_ARG(value));
+        const char *assumed = topic_config_find(config->name)->default_value;
+        if (slice_is_null(value) && !slice_equals_text(config->value, assumed))
+            LOG_WARN("elections ignore a setting in this node's file",
+                     "key=" SLICE_FMT " file=" SLICE_FMT " elections=%s change=kafka-configs",
+                     SLICE_ARG(config->name), SLICE_ARG(config->value), assumed);
     }
     image_unref(img);
 }
