@@ -226,7 +226,7 @@ bool group_consumer_is_idle(const struct group_consumer *g);
 
 /* The name that Kafka uses. */
 const char *group_consumer_state_name(const struct group_consumer *g);
-/* The assignor that most members choose, or the configured one. */
+/* The assignor that most members choose; in a tie, the configured one. */
 struct slice group_consumer_assignor(const struct group_consumer *g);
 bool group_consumer_subscribes(const struct group_consumer *g, struct slice topic);
 /* Like group_offset_expired(): an offset stays while a member subscribes to its topic. The offsets

@@ -205,23 +205,20 @@ static void member_prepare(struct wanted *w, const struct group_consumer *g,
     out->topics_count = count;
 }
 
+/* There are two assignors. In a tie the default wins, so the members' ids do not matter. */
 struct slice group_consumer_assignor(const struct group_consumer *g)
 {
-    struct slice best = g->config.assignor;
-    int32_t best_votes = 0;
+    struct slice other = SLICE_NULL;
+    int32_t lead = 0; /* of the other one */
     CONSUMER_MEMBERS(m, g)
     {
-        int32_t votes = 0;
-        if (slice_is_null(m->assignor) || (best_votes > 0 && slice_equal(m->assignor, best)))
+        if (slice_is_null(m->assignor))
             continue;
-        CONSUMER_MEMBERS(other, g)
-        votes += !slice_is_null(other->assignor) && slice_equal(other->assignor, m->assignor);
-        if (votes > best_votes) {
-            best = m->assignor;
-            best_votes = votes;
-        }
+        bool is_other = !slice_equal(m->assignor, g->config.assignor);
+        other = is_other ? m->assignor : other;
+        lead += is_other ? 1 : -1;
     }
-    return best;
+    return lead > 0 ? other : g->config.assignor;
 }
 
 static bool has_targets(const struct group_consumer *g)

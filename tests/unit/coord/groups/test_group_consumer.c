@@ -1,5 +1,9 @@
 /* Groups of the consumer protocol: assignments when members join, leave or fall silent. */
+#include <time.h>
+
 #include "consumer_kit.h"
+
+#include "coord/groups/consumer/group_consumer_internal.h"
 
 TEST(the_first_member_has_all_at_once)
 {
@@ -618,4 +622,35 @@ TEST(no_partition_is_ever_two_members_and_all_ends_well)
         assert_int_equal(all, 12);
         ck_free(k);
     }
+}
+
+/* A static member that restarts has a new id, and with it another place among the members. */
+TEST(a_tie_of_the_votes_does_not_depend_on_the_members_ids)
+{
+    for (int first = 0; first < 2; first++) {
+        struct consumer_kit *k = ck_new(1);
+        ck_topic(k, "a", 4);
+        k->members[first].assignor = "range";
+        k->members[1 - first].assignor = "uniform";
+        ck_join(k, 0, "a");
+        ck_join(k, 1, "a");
+        assert_true(slice_equals_text(group_consumer_assignor(&k->g), "uniform"));
+        ck_free(k);
+    }
+}
+
+/* Each static member that restarts with the other assignor has the votes counted. */
+TEST(the_votes_of_a_large_divided_group_are_counted_quickly)
+{
+    struct consumer_kit *k = ck_new(1);
+    for (int i = 0; i < 30001; i++) {
+        char id[16];
+        snprintf(id, sizeof(id), "m%05d", i);
+        struct consumer_member *m = consumer_member_create(&k->g, slice_from_text(id));
+        m->assignor = group_slice_copy(i % 2 == 0 ? SLICE("range") : SLICE("uniform"));
+    }
+    clock_t began = clock();
+    assert_true(slice_equals_text(group_consumer_assignor(&k->g), "range"));
+    assert_true(clock() - began < CLOCKS_PER_SEC / 4);
+    ck_free(k);
 }
