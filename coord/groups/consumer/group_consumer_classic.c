@@ -205,7 +205,8 @@ static enum error_code sync_check(const struct group_consumer *g, const struct g
     if (!slice_is_null(in->protocol_name) &&
         !slice_equal(in->protocol_name, (*m)->classic.protocols[0].name))
         return ERR_INCONSISTENT_GROUP_PROTOCOL;
-    if (g->epoch > (*m)->epoch && (*m)->state != CONSUMER_UNREVOKED)
+    /* While the next assignment has to wait, another JoinGroup would change nothing. */
+    if (g->assignment_epoch > (*m)->epoch && (*m)->state != CONSUMER_UNREVOKED)
         return told_to_rejoin(*m, event);
     return ERR_NONE;
 }

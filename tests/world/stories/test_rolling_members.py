@@ -223,3 +223,19 @@ def test_a_cooperative_group_of_librdkafka_moves_to_the_consumer_protocol(member
     members.start("consumer")
     members.reach(2, 2, 2)
     assert members.lost == []
+
+
+@pytest.mark.parametrize("settings", [{"group_consumer_assignment_interval_ms": 15000}])
+def test_a_classic_member_reads_while_the_next_assignment_has_to_wait(cluster, members):
+    """If its SyncGroup were refused until then, it would join again and again without a pause."""
+    members.start("classic", {"partition.assignment.strategy": "range"})
+    members.reach(6)
+    for name in ("first", "second"):
+        other = consumer_groups.Member(lambda: coordinator(cluster), "g", name, ["nothing"])
+        assert other.join().error == 0
+    began = time.monotonic()
+    until(lambda: members.owned() and time.monotonic() > began + 4)  # it was told to join again
+    cluster.write("t", [b"soon"])
+    until(lambda: members.owned() and members.read)
+    assert time.monotonic() < began + 10
+    until(lambda: members.owned() and (g := described(cluster)).assignment_epoch == g.epoch)
