@@ -116,7 +116,11 @@ def _stop_may_lose(plan: Plan, story: Story, stop: Harm, followers: set[int]) ->
     harms = _harms_of(story, followers, since, until)
     fenced = {harm.node for harm in story.harms
               if harm.node != stop.node and harm.overlaps(since, until) and _fences(harm)}
-    too_few = len(fenced & followers) > plan.clients.replicas - plan.clients.min_isr
+    # A follower that cannot write has left the ISR, and cannot come back for the fenced one.
+    stuck = {harm.node for harm in harms
+             if harm.kind == "full" and harm.began_at < stop.began_at < harm.ended_at}
+    away = fenced & followers
+    too_few = bool(away) and len(away | stuck) > plan.clients.replicas - plan.clients.min_isr
     return too_few or not _has_quorum(plan, story, fenced, since) or any(
         harm.kind in STILL_HEARD and harm.ended_at >= stop.began_at + STOP_WAITS_S
         for harm in harms)

@@ -118,6 +118,9 @@ def test_a_follower_that_stayed_in_the_isr_still_has_to_catch_up(killed_at, is_f
     ([("stop", 2, 10, 25), ("kill", 2, 35, 36)], 3, True),  # the handover was over by then
     ([("full", 2, 10, 39)], 3, True),  # the leader has to wait for it
     ([("full", 2, 10, 41)], 3, False),  # but only for 10 s
+    ([("full", 2, 10, 31), ("stop", 3, 15, 35)], 2, False),  # neither is in sync
+    ([("full", 2, 10, 29), ("stop", 3, 15, 35)], 2, True),
+    ([("full", 2, 10, 31), ("full", 3, 15, 31)], 2, True),
     ([("hang", 2, 10, 35)], 3, False),  # it is fenced
     ([("hang", 2, 10, 35)], 2, True),
     ([("stop", 2, 10, 25), ("hang", 2, 30, 31)], 3, True),  # too short for a fence
