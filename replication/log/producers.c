@@ -251,7 +251,7 @@ int64_t producers_first_unstable(struct producers *ps, int64_t high_watermark)
 static bool may_lack_batches(const struct producers *ps, const struct producer *p)
 {
     const struct producer_batch *last = last_batch(p);
-    return (last != NULL ? last->base_offset : 0) < ps->gap_end_offset;
+    return last != NULL && last->base_offset < ps->gap_end_offset;
 }
 
 void producers_expire(struct producers *ps, int64_t now_ms, int64_t expiration_ms)

@@ -197,6 +197,18 @@ PRODUCERS_TEST(old_timestamps_count_only_if_a_gap_follows)
     assert_int_equal(check(0, 2, 1), OK);
 }
 
+/* A late marker or batch with the old epoch would be taken. */
+PRODUCERS_TEST(an_earlier_gap_does_not_expire_a_producer_whose_marker_raised_its_epoch)
+{
+    add(0, 0, 1, 10);
+    struct batch_header marker = batch(1, -1, 1, 11);
+    marker.attributes |= BATCH_TRANSACTIONAL | BATCH_CONTROL;
+    producers_see(&ps, &marker);
+    producers_update(&ps, &marker, 1000);
+    producers_expire(&ps, 9000, 1000);
+    assert_int_equal(check(0, 1, 1), OLD_EPOCH);
+}
+
 PRODUCERS_TEST(a_clock_that_was_wrong_makes_no_producer_forgotten)
 {
     const int64_t day_ms = 86400000, years_ms = 1000 * day_ms;
