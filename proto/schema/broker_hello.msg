@@ -28,8 +28,9 @@ request
     age_ms             int64
     where              string
     error              string
-  # A node that only votes names its cluster here, and only exchanges troubles. Its cluster_id is
-  # empty, so that a controller which does not know this field registers no broker.
+  # A node that only votes, or a broker that looks for the controller, names its cluster here, and
+  # only exchanges troubles. Its cluster_id is empty, so that a controller which does not know this
+  # field registers no broker.
   votes_in             string      tag=21
   # What the broker has measured (coord/controller/demotions.h).
   log_index            int64       tag=30 default=-1
@@ -69,3 +70,4 @@ response
   sick_folders     int64  tag=31
   pauses_copying   bool   tag=32
   common_index     int64  tag=33 default=-1
+  term             int64  tag=34 default=-1  # of the controller; only in answer to votes_in

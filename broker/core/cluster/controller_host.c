@@ -10,6 +10,7 @@
 #include "broker/core/cluster/trouble_reports.h"
 #include "coord/controller/clocks.h"
 #include "coord/controller/controller.h"
+#include "coord/image/level.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/messages.h"
@@ -242,17 +243,21 @@ static void compare_clocks(struct controller_host *h, const struct broker_hello_
     out->wall_ms = vote.wall_ms;
 }
 
-/* A node that only votes has no session. */
+/* A node that only votes has no session, and a search for the controller begins none. A broker that
+ * is told the term goes on without its own quorum. So only a controller that fences stale brokers
+ * tells it. */
 static void voter_answer(struct controller_host *h, const struct broker_hello_request *in,
                          struct arena *arena, struct broker_hello_response *out)
 {
     struct image *img = quorum_image(h->parts.quorum);
-    if (img == NULL || !quorum_leads_surely(h->parts.quorum))
+    if (img == NULL || !quorum_leads_surely(h->parts.quorum)) {
         out->error_code = ERR_NOT_CONTROLLER;
-    else if (!slice_equal(in->votes_in, img->cluster_id))
+    } else if (!slice_equal(in->votes_in, img->cluster_id)) {
         out->error_code = ERR_INCONSISTENT_CLUSTER_ID;
-    else
+    } else {
         trouble_reports_answer(h->parts.troubles, h->parts.config, in, arena, out);
+        out->term = level_of(img) >= LEVEL_DEMOTIONS ? atomic_load(&h->term) : -1;
+    }
     image_unref(img);
 }
 
@@ -303,7 +308,7 @@ void controller_host_answer(struct controller_host *h, const struct broker_hello
     out->measure = answer.advice.measure;
     out->pauses_copying = answer.advice.pauses;
     out->sick_folders = (int64_t)answer.advice.folders;
-    out->leader_id = status.leader_id;
+    out->leader_id = status.leader_id; /* older brokers read it */
     int64_t lease_ms =
         controller_lease_ms(config_number(h->parts.config, CONFIG_SESSION_TIMEOUT_MS),
                             config_number(h->parts.config, CONFIG_QUORUM_ELECTION_MS));

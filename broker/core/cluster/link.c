@@ -7,6 +7,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "broker/core/cluster/controller_search.h"
 #include "broker/core/cluster/drained_id.h"
 #include "broker/core/cluster/health_reports.h"
 #include "broker/core/cluster/read_lease.h"
@@ -20,15 +21,12 @@
 #include "proto/messages.h"
 #include "proto/text/address.h"
 
-#define KEY_SUBMIT_COMMANDS 20000
-#define KEY_BROKER_HELLO    20001
 #define RETRY_MS            50
 #define RESETS_MAX          10 /* this many resets suggest that the controller refuses this node */
 #define REFUSED_MS          500
 #define RETRY_LEAVING_MS    5 /* producers wait for what this node still leads */
 #define FORWARD_TIMEOUT_MS  2000
-#define GUESS_MS            400
-#define NEVER               INT64_MAX
+#define TURN_MS             400
 #define MEASURING_MS        250
 #define TELL_MS             1000
 #define SHUTDOWN_LOOK_MS    100
@@ -44,10 +42,7 @@ struct link {
     struct event *timer;
     struct health_reports *health;
     struct read_lease *reads;
-    int64_t term;     /* of the quorum, as this node knows it */
-    int32_t named_id; /* its leader, likewise */
-    int64_t guess_ms; /* when it tries another voter; NEVER while a controller takes its hellos */
-    unsigned guesses; /* voters that it has tried in place of that leader */
+    struct controller_search *search;
     bool hello_out;
     bool hello_again;
     int64_t hello_sent_ms;
@@ -68,39 +63,13 @@ struct forwarded {
 static void hello(struct link *l) ON(NET);
 static void hello_now(void *arg);
 
-/* A node whose metadata log stands still learns of no new leader. It tries the voters in turn, so
- * that the controller still hears what is wrong with it. */
-static void leader_guess(struct link *l, struct quorum_status *status)
-{
-    bool leads = status->leader && quorum_leads_surely(l->parts.quorum);
-    if (leads || status->term != l->term || status->leader_id != l->named_id) {
-        l->term = status->term;
-        l->named_id = status->leader_id;
-        l->guess_ms = NEVER;
-        l->guesses = 0;
-    }
-    if (clock_monotonic_ms() >= l->guess_ms) {
-        l->guess_ms = NEVER;
-        l->guesses++;
-    }
-    if (l->guesses == 0 || status->voters_count == 0)
-        return;
-    char host[QUORUM_ADDRESS_SIZE];
-    int32_t port, id = status->voters[l->guesses % (unsigned)status->voters_count];
-    if (id == l->parts.self->id || !quorum_address(l->parts.quorum, id, host, &port))
-        return;
-    status->leader = false;
-    status->leader_id = id;
-    address_join(host, port, status->leader_address, sizeof(status->leader_address));
-}
-
 /* Connects the clients to the current leader. Returns false if no leader is known. */
 static bool point_to_leader(struct link *l)
 {
     thread_assert(&NET);
     struct quorum_status status;
     quorum_status(l->parts.quorum, &status);
-    leader_guess(l, &status);
+    controller_search_name_leader(l->search, &status);
     l->own = status.leader;
     if (status.leader_address[0] == '\0')
         return false;
@@ -122,23 +91,6 @@ static bool point_to_leader(struct link *l)
     client_free(old_hello);
     client_free(old_forward);
     return true;
-}
-
-/* Only a controller that fences stale brokers may give a lease to a node that had to guess. */
-static void lost_note(struct link *l)
-{
-    struct image *img = wiring_image(l->parts.wiring);
-    if (img != NULL && level_of(img) >= LEVEL_DEMOTIONS)
-        l->guess_ms = MIN(l->guess_ms, clock_monotonic_ms() + GUESS_MS);
-    image_unref(img);
-}
-
-/* The leader that this node knows may only need time to begin. A guess could then go to a dead
- * voter, and the session would end before that hello does. */
-static bool is_wrong_node(const struct link *l, const struct broker_hello_response *r)
-{
-    bool confirmed = l->guesses == 0 && !l->own && r->leader_id == l->controller_id;
-    return r->error_code == ERR_NOT_CONTROLLER && !confirmed;
 }
 
 static void hello_after(struct link *l, int64_t delay_ms)
@@ -209,10 +161,6 @@ static void hello_answered(void *arg, int err, const void *response)
         return;
     }
     outcome_note(l, err, r);
-    if (err == 0 ? is_wrong_node(l, r) : l->guesses > 0)
-        lost_note(l);
-    else
-        l->guess_ms = NEVER;
     int64_t retry_ms = l->want_shutdown ? RETRY_LEAVING_MS : RETRY_MS;
     l->resets = err == -ECONNRESET ? l->resets + 1 : 0;
     int64_t next_ms = l->resets == 1 ? 0 : l->resets < RESETS_MAX ? retry_ms : REFUSED_MS;
@@ -226,6 +174,7 @@ static void hello_answered(void *arg, int err, const void *response)
         hello_accepted(l, r);
         l->hello_again |= health_reports_take(l->health, r);
         next_ms = r->fenced || l->want_shutdown ? retry_ms : heartbeat_ms(l, r);
+        controller_search_put_off(l->search, next_ms);
     } else if (err == 0 && r->error_code == ERR_BROKER_ID_NOT_REGISTERED) {
         atomic_store(&l->parts.self->fenced, true);
         if (!drained_id_take(&l->parts) && !l->outside)
@@ -233,11 +182,13 @@ static void hello_answered(void *arg, int err, const void *response)
                      "node_id=%d way_back=\"millrace cluster drain FILE %d --cancel\"",
                      l->parts.self->id, l->parts.self->id);
         l->outside = true;
-        next_ms = 500;
+        next_ms = REFUSED_MS;
+        controller_search_put_off(l->search, next_ms);
     } else if (err == 0 && r->error_code == ERR_DUPLICATE_BROKER_REGISTRATION) {
         LOG_WARN("another process is registered with this node id", "node_id=%d",
                  l->parts.self->id);
-        next_ms = 500;
+        next_ms = REFUSED_MS;
+        controller_search_put_off(l->search, next_ms);
     }
     hello_after(l, l->hello_again ? 0 : next_ms);
     l->hello_again = false;
@@ -301,13 +252,9 @@ static void voter_hello(struct link *l) ON(NET)
         struct broker_hello_request in;
         struct arena arena;
         arena_init(&arena, 0);
-        broker_hello_request_init(&in);
-        in.node_id = l->parts.self->id;
-        in.cluster_id = SLICE("");
-        in.votes_in = img->cluster_id;
-        trouble_reports_send(l->parts.self->troubles, &arena, &in);
+        trouble_reports_hello(l->parts.self, img, &arena, &in);
         l->hello_out = true;
-        client_send(l->hello_client, KEY_BROKER_HELLO, 0, &in, FORWARD_TIMEOUT_MS, voter_answered,
+        client_send(l->hello_client, API_BROKER_HELLO, 0, &in, FORWARD_TIMEOUT_MS, voter_answered,
                     l);
         arena_deinit(&arena);
     }
@@ -326,6 +273,7 @@ static void hello(struct link *l)
     }
     health_reports_turn(l->health);
     read_lease_turn(l->reads);
+    controller_search_turn(l->search);
     bool known = point_to_leader(l); /* this cancels a hello to a former leader */
     if (l->hello_out) {
         l->hello_again = true;
@@ -333,7 +281,6 @@ static void hello(struct link *l)
         return;
     }
     if (!known) {
-        lost_note(l);
         hello_after(l, RETRY_MS);
         return;
     }
@@ -368,14 +315,14 @@ static void hello(struct link *l)
         in.clean_epoch = former->epoch;
     trouble_reports_send(parts->self->troubles, &arena, &in);
     health_reports_send(l->health, &arena, &in);
-    /* The answer may not come, and the health needs its turns. */
-    hello_after(l, GUESS_MS);
+    /* The answer may not come, and the health and the search need their turns. */
+    hello_after(l, TURN_MS);
     l->hello_out = true;
     l->hello_sent_ms = clock_monotonic_ms();
     if (l->own)
         hello_self(l, &in, &arena);
     else
-        client_send(l->hello_client, KEY_BROKER_HELLO, 0, &in,
+        client_send(l->hello_client, API_BROKER_HELLO, 0, &in,
                     config_number(parts->config, CONFIG_SESSION_TIMEOUT_MS), hello_answered, l);
     arena_deinit(&arena);
     image_unref(img);
@@ -445,7 +392,7 @@ static void forward_run(void *arg)
         free(f);
         return;
     }
-    client_send(l->forward_client, KEY_SUBMIT_COMMANDS, 0, &in, FORWARD_TIMEOUT_MS,
+    client_send(l->forward_client, API_SUBMIT_COMMANDS, 0, &in, FORWARD_TIMEOUT_MS,
                 forward_answered, f);
 }
 
@@ -468,6 +415,7 @@ static void start_run(void *arg)
     CHECK(l->timer != NULL);
     l->health = health_reports_start(&l->parts);
     l->reads = read_lease_start(&l->parts);
+    l->search = controller_search_start(&l->parts, l->reads);
     hello_after(l, 1);
 }
 
@@ -475,7 +423,6 @@ struct link *link_start(const struct link_parts *parts)
 {
     struct link *l = mem_zalloc(sizeof(*l));
     l->parts = *parts;
-    l->guess_ms = NEVER;
     rest_init(&l->shutdown);
     net_call_wait(l->parts.thread, start_run, l);
     return l;
@@ -514,6 +461,7 @@ static void stop_run(void *arg)
     l->stopped = true;
     event_free(l->timer);
     health_reports_stop(l->health);
+    controller_search_stop(l->search);
     read_lease_stop(l->reads);
     client_free(l->hello_client);
     client_free(l->forward_client);

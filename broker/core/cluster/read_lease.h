@@ -17,10 +17,11 @@
 
 struct read_lease;
 
-/* `parts` must outlive it. */
 struct read_lease *read_lease_start(const struct link_parts *parts) ON(NET);
 void read_lease_stop(struct read_lease *r) ON(NET);
 /* A controller has accepted a hello. */
 void read_lease_heard(struct read_lease *r) ON(NET);
+/* At this time no controller existed (controller_search.h). */
+void read_lease_extend(struct read_lease *r, int64_t sign_ms) ON(NET);
 /* Call it with each attempt at a hello. */
 void read_lease_turn(struct read_lease *r) ON(NET);

@@ -132,6 +132,16 @@ void trouble_reports_send(struct troubles *t, struct arena *arena, struct broker
     in->troubles_count = rows_write(&list, arena, &in->troubles);
 }
 
+void trouble_reports_hello(const struct self *self, const struct image *img, struct arena *arena,
+                           struct broker_hello_request *in)
+{
+    broker_hello_request_init(in);
+    in->node_id = self->id;
+    in->cluster_id = SLICE("");
+    in->votes_in = img->cluster_id;
+    trouble_reports_send(self->troubles, arena, in);
+}
+
 void trouble_reports_answer(struct troubles *t, const struct config *c,
                             const struct broker_hello_request *in, struct arena *arena,
                             struct broker_hello_response *out)

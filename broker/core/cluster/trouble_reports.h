@@ -14,6 +14,10 @@ struct broker_hello_response;
 /* Before each hello: drops what is over, and looks for a broker with an address of this one. */
 void trouble_reports_review(const struct self *self, const struct config *c, struct quorum *q);
 
+/* Fills in a hello that has nothing but troubles, and registers no broker. The image must have the
+ * cluster's id. */
+void trouble_reports_hello(const struct self *self, const struct image *img, struct arena *arena,
+                           struct broker_hello_request *in);
 /* A node sends, the controller answers, and the node takes the answer. */
 void trouble_reports_send(struct troubles *t, struct arena *arena, struct broker_hello_request *in);
 void trouble_reports_answer(struct troubles *t, const struct config *c,

@@ -370,8 +370,20 @@ def test_a_former_controller_finds_its_successor_without_the_metadata_log(cluste
     cluster.disk(node).hangs = HANGS_NEVER
 
 
+def test_a_broker_without_the_metadata_log_does_not_wait_for_a_paused_controller(make_cluster):
+    cluster = make_cluster(4)
+    former = cluster.controller()
+    cluster.disk(4).hangs = HANGS_IN_CHANGES
+    cluster.pause(former)
+    until(lambda: logged(cluster, "fencing a broker node_id=4"), 3 * ONE_HARM_S, "the fence")
+    assert logged(cluster, f"{DEMOTED} node_id=4 kind=stuck")
+    assert not logged(cluster, "node_id=4 reason=session_timeout")
+    cluster.disk(4).hangs = HANGS_NEVER
+    cluster.resume(former)
+
+
 def test_a_controller_that_needs_long_to_begin_fences_no_healthy_broker(make_cluster):
-    """A broker that looks for a controller tries node 2 first, and would wait for it."""
+    """A broker that looks for a controller must not wait for the paused one."""
     cluster = make_cluster(3, controller_quorum_election_timeout_ms=2000,
                            broker_session_timeout_ms=5000)
     while (node := cluster.controller()) != 2:
