@@ -195,6 +195,9 @@
 /* A producer that has its next id is told to wait for the markers of the last one. */
 #define LEVEL_NEXT_ID_WAITS 6
 
+/* APPEND and SUBTRACT read the entries of a list without the spaces around them. */
+#define LEVEL_TRIMMED_LISTS 6
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

@@ -55,8 +55,10 @@ static bool is_list(struct slice name, enum scope scope)
            slice_equal(name, CORDONED_LOG_DIRS);
 }
 
-static bool list_next(struct slice *rest, struct slice *word)
+static bool list_next(const struct image *img, struct slice *rest, struct slice *word)
 {
+    if (level_of(img) >= LEVEL_TRIMMED_LISTS)
+        return slice_next(rest, ',', word);
     if (slice_is_null(*rest))
         return false;
     const uint8_t *end = rest->size > 0 ? memchr(rest->data, ',', rest->size) : NULL;
@@ -66,10 +68,10 @@ static bool list_next(struct slice *rest, struct slice *word)
     return true;
 }
 
-static bool list_has(struct slice list, struct slice wanted)
+static bool list_has(const struct image *img, struct slice list, struct slice wanted)
 {
     struct slice word;
-    while (list_next(&list, &word)) {
+    while (list_next(img, &list, &word)) {
         if (slice_equal(word, wanted))
             return true;
     }
@@ -77,11 +79,13 @@ static bool list_has(struct slice list, struct slice wanted)
 }
 
 /* Appends the words of `from` that are neither in `without` nor in out. */
-static void list_add(struct buffer *out, struct slice from, struct slice without)
+static void list_add(const struct image *img, struct buffer *out, struct slice from,
+                     struct slice without)
 {
     struct slice word;
-    while (list_next(&from, &word)) {
-        if (word.size == 0 || list_has(without, word) || list_has(buffer_slice(out), word))
+    while (list_next(img, &from, &word)) {
+        if (word.size == 0 || list_has(img, without, word) ||
+            list_has(img, buffer_slice(out), word))
             continue;
         if (out->size > 0)
             buffer_append(out, ",", 1);
@@ -89,8 +93,8 @@ static void list_add(struct buffer *out, struct slice from, struct slice without
     }
 }
 
-/* The value that APPEND and SUBTRACT begin with. As in Kafka it is the value in force: the topic's
- * own, else the default. */
+/* The value that APPEND and SUBTRACT begin with. It is the resource's own, else the cluster's, else
+ * the built-in default. As in Kafka, a node's file does not count. */
 static struct slice value_now(const struct image *img, const struct settings *s, struct slice name,
                               enum scope scope, struct topic_config_layer *layers)
 {
@@ -108,9 +112,9 @@ static void combine(const struct image *img, struct settings *s, const struct co
     struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX];
     struct slice now = value_now(img, s, op->name, scope, layers);
     struct buffer next = {0};
-    list_add(&next, now, op->operation == CONFIG_SUBTRACT ? op->value : SLICE_NULL);
+    list_add(img, &next, now, op->operation == CONFIG_SUBTRACT ? op->value : SLICE_NULL);
     if (op->operation == CONFIG_APPEND)
-        list_add(&next, op->value, SLICE_NULL);
+        list_add(img, &next, op->value, SLICE_NULL);
     configs_put(&s->configs, &s->count, op->name, buffer_slice(&next));
     buffer_deinit(&next);
 }

@@ -1,6 +1,7 @@
 /* Creating, growing, deleting and configuring topics (C63, C65). */
 #include "metadata_kit.h"
 
+#include "coord/image/level.h"
 #include "coord/image/topic_config.h"
 #include "coord/metadata/placement.h"
 
@@ -202,6 +203,25 @@ static void assert_setting(struct kit *k, const char *name, const char *value)
     const struct image_topic *t = image_find_topic(kit_image(k), SLICE("t"));
     struct slice now = image_topic_config(t, slice_from_text(name));
     assert_true(value == NULL ? slice_is_null(now) : slice_equals_text(now, value));
+}
+
+TEST(blanks_around_an_entry_do_not_keep_it_in_its_list)
+{
+    for (int level = LEVEL_TRIMMED_LISTS - 1; level <= LEVEL_TRIMMED_LISTS; level++) {
+        bool trims = level == LEVEL_TRIMMED_LISTS;
+        struct kit k;
+        kit_init(&k);
+        kit_level(&k, level);
+        kit_brokers(&k, 1);
+        kit_topic(&k, "t", 1, 1);
+        assert_int_equal(alter(&k, "cleanup.policy", CONFIG_SET, "compact, delete"), ERR_NONE);
+        assert_int_equal(alter(&k, "cleanup.policy", CONFIG_SUBTRACT, "delete"), ERR_NONE);
+        assert_setting(&k, "cleanup.policy", trims ? "compact" : "compact, delete");
+        assert_int_equal(alter(&k, "cleanup.policy", CONFIG_SET, "delete"), ERR_NONE);
+        assert_int_equal(alter(&k, "cleanup.policy", CONFIG_SUBTRACT, "compact, delete"), ERR_NONE);
+        assert_setting(&k, "cleanup.policy", trims ? "" : "delete");
+        kit_deinit(&k);
+    }
 }
 
 TEST(settings_are_set_deleted_appended_and_subtracted)
