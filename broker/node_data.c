@@ -177,24 +177,36 @@ static int cluster_configs(const struct node *n, struct image_config *out)
     return count;
 }
 
+/* An operator who takes unclean elections out of the file expects them to end. The cluster's
+ * min.insync.replicas stays in Kafka, too. */
+static void warn_overruled(const struct node *n, const struct image *img, enum config_key key)
+{
+    const char *name = config_name(key);
+    const char *assumed = topic_config_find(slice_from_text(name))->default_value;
+    struct slice file = config_set_text(&n->config, name);
+    struct slice cluster = image_cluster_config(img, slice_from_text(name));
+    bool is_unset = slice_is_null(file);
+    if ((is_unset && key != CONFIG_UNCLEAN_ELECTION) ||
+        slice_equal_any_case(is_unset ? slice_from_text(assumed) : file,
+                             slice_is_null(cluster) ? slice_from_text(assumed) : cluster))
+        return;
+    if (is_unset)
+        file = SLICE("unset");
+    if (slice_is_null(cluster))
+        LOG_WARN("elections ignore a setting in this node's file",
+                 "key=%s file=" SLICE_FMT " elections=%s change=kafka-configs", name,
+                 SLICE_ARG(file), assumed);
+    else
+        LOG_WARN("the cluster's setting counts, not this node's file",
+                 "key=%s file=" SLICE_FMT " cluster=" SLICE_FMT " change=kafka-configs", name,
+                 SLICE_ARG(file), SLICE_ARG(cluster));
+}
+
 void node_data_warn_overruled(const struct node *n)
 {
-    struct image_config configs[ARRAY_COUNT(cluster_keys)];
     struct image *img = quorum_image(n->quorum);
-    int count = img != NULL ? cluster_configs(n, configs) : 0;
-    FOR_EACH (config, configs, count) {
-        struct slice value = image_cluster_config(img, config->name);
-        if (!slice_is_null(value) && !slice_equal(value, config->value))
-            LOG_WARN("the cluster's setting counts, not this node's file",
-                     "key=" SLICE_FMT " file=" SLICE_FMT " cluster=" SLICE_FMT
-                     " change=kafka-configs",
-                     SLICE_ARG(config->name), SLICE_ARG(config->value), SLICE_ARG(value));
-        const char *assumed = topic_config_find(config->name)->default_value;
-        if (slice_is_null(value) && !slice_equals_text(config->value, assumed))
-            LOG_WARN("elections ignore a setting in this node's file",
-                     "key=" SLICE_FMT " file=" SLICE_FMT " elections=%s change=kafka-configs",
-                     SLICE_ARG(config->name), SLICE_ARG(config->value), assumed);
-    }
+    FOR_EACH (key, cluster_keys, img != NULL ? ARRAY_COUNT(cluster_keys) : 0)
+        warn_overruled(n, img, *key);
     image_unref(img);
 }
 

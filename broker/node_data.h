@@ -10,7 +10,7 @@
  * after logging the reason. The callbacks' disk_full and recovery_threads are set here. */
 int node_data_open(struct node *n, const struct quorum_callbacks *quorum,
                    const struct replicas_callbacks *replicas) MUST_CHECK;
-/* Logs the settings in the node's file that the cluster overrules, or that its elections lack. */
+/* Logs where the cluster's elections use another setting than the node's file asks for. */
 void node_data_warn_overruled(const struct node *n);
 
 /* Creates a folder and its parents. Returns 0, or -errno after logging the reason. */

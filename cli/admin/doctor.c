@@ -353,6 +353,7 @@ int run_doctor(struct cluster *c, const struct args *a)
         versions_check(&d);
         clocks_check(&d);
         disks_check(&d);
+        doctor_settings(&d);
     }
     if (status == STATUS_DONE)
         status = doctor_quorum(&d);

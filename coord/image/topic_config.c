@@ -267,6 +267,8 @@ int topic_config_layers(const struct image *img, const struct image_topic *topic
                         struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX])
 {
     int count = 0;
+    if (node != NULL && strcmp(config->name, TOPIC_UNCLEAN_ELECTION) == 0)
+        node = NULL;
     struct slice name = slice_from_text(config->name);
     struct slice value = topic != NULL ? image_topic_config(topic, name) : SLICE_NULL;
     if (!slice_is_null(value))

@@ -52,6 +52,9 @@ extern const struct topic_config topic_configs[]; /* sorted by name */
 extern const int topic_configs_count;
 
 #define TOPIC_DELETE_ENABLE "delete.topic.enable"
+/* Every node runs the elections by itself, and all must get the same result. So a value in a node's
+ * file or for one broker does not count for this setting. */
+#define TOPIC_UNCLEAN_ELECTION "unclean.leader.election.enable"
 
 /* Whether clients are shown this setting. One that Kafka does not have, and that no broker setting
  * gives a value, is shown only where it is set. */

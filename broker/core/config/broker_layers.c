@@ -6,6 +6,16 @@
 #include "broker/core/config/config_internal.h"
 #include "coord/image/image_resources.h"
 
+#define SOURCES_COUNT 4
+
+static const enum config_source SOURCES[SOURCES_COUNT] = {
+    CONFIG_SOURCE_DYNAMIC_BROKER, CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER, CONFIG_SOURCE_STATIC_BROKER,
+    CONFIG_SOURCE_DEFAULT};
+/* The values that elections ignore are listed behind the default, so that tools can find them. */
+static const enum config_source ELECTION_SOURCES[SOURCES_COUNT] = {
+    CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER, CONFIG_SOURCE_DEFAULT, CONFIG_SOURCE_DYNAMIC_BROKER,
+    CONFIG_SOURCE_STATIC_BROKER};
+
 /* Returns NULL for a setting that only topics inherit, or that only Kafka has. */
 static const struct config_name *name_find(struct slice name)
 {
@@ -41,10 +51,7 @@ static struct topic_config_layer layer_of(struct slice name, struct slice value,
 int broker_layers(const struct config *c, const struct image *img, struct slice name,
                   struct slice initial, struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX])
 {
-    static const enum config_source SOURCES[] = {CONFIG_SOURCE_DYNAMIC_BROKER,
-                                                 CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER,
-                                                 CONFIG_SOURCE_STATIC_BROKER};
-    struct slice names[(TOPIC_CONFIG_LAYERS_MAX - 1) / ARRAY_COUNT(SOURCES)] = {name};
+    struct slice names[(TOPIC_CONFIG_LAYERS_MAX - 1) / (SOURCES_COUNT - 1)] = {name};
     const struct config_name *known = name_find(name);
     size_t names_count = known == NULL;
     FOR_EACH (n, config_names, config_names_count) {
@@ -54,13 +61,19 @@ int broker_layers(const struct config *c, const struct image *img, struct slice 
         names[names_count++] = slice_from_text(n->name);
     }
     int count = 0;
-    FOR_EACH (source, SOURCES, ARRAY_COUNT(SOURCES))
+    const enum config_source *order =
+        slice_equals_text(name, TOPIC_UNCLEAN_ELECTION) ? ELECTION_SOURCES : SOURCES;
+    FOR_EACH (source, order, SOURCES_COUNT) {
+        if (*source == CONFIG_SOURCE_DEFAULT) {
+            layers[count++] = layer_of(names[0], initial, *source);
+            continue;
+        }
         FOR_EACH (it, names, names_count) {
             struct slice value = value_at(c, img, *source, *it);
             if (!slice_is_null(value))
                 layers[count++] = layer_of(*it, value, *source);
         }
-    layers[count++] = layer_of(names[0], initial, CONFIG_SOURCE_DEFAULT);
+    }
     return count;
 }
 

@@ -7,7 +7,8 @@
 /* Finds all layers that give this setting a value, the one in force first: this broker's, that of
  * all brokers, the file's, the default. Each has the name and the unit under which it was set, so
  * log.retention.ms may begin with log.retention.hours=72. `initial` is the default under the
- * setting's first name. `img` may be NULL. Returns their number. */
+ * setting's first name. `img` may be NULL. Returns their number. For TOPIC_UNCLEAN_ELECTION, this
+ * broker's value and the file's come last. */
 int broker_layers(const struct config *c, const struct image *img, struct slice name,
                   struct slice initial, struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX]);
 /* Converts a value from the unit of one name to that of another name of the same setting. Returns a

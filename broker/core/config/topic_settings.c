@@ -200,8 +200,8 @@ void topic_partition_config(const struct config *c, const struct image *img,
     *out = (struct partition_config){
         .min_insync_replicas = (int32_t)NUMBER("min.insync.replicas", MIN_INSYNC),
         .write_caching = topic_setting_true(c, img, topic, "write.caching", CONFIG_WRITE_CACHING),
-        .unclean_elections = topic_setting_true(c, img, topic, "unclean.leader.election.enable",
-                                                CONFIG_UNCLEAN_ELECTION),
+        .unclean_elections =
+            img != NULL && topic_config_number(img, topic, TOPIC_UNCLEAN_ELECTION, NULL) != 0,
         .replica_lag_time_max_ms = config_number(c, CONFIG_REPLICA_LAG_MS),
     };
     log_settings(c, img, topic, &out->log);

@@ -131,6 +131,15 @@ static enum error_code check_min_isr(const struct config_change *c,
     return ERR_NONE;
 }
 
+/* Kafka accepts the value, and uses it while that broker is the active controller. */
+static void warn_of_unclean(const struct config_change *c, const struct command_config_op *op)
+{
+    if (c->name.size > 0 && op->operation == CONFIG_SET &&
+        slice_equals_text(op->name, TOPIC_UNCLEAN_ELECTION))
+        LOG_WARN("a stored setting has no effect",
+                 "key=%s right=\"set it for all brokers, or for a topic\"", TOPIC_UNCLEAN_ELECTION);
+}
+
 /* Refuses a rate that is not a number, because replica_throttle.c would read it as "no limit". */
 static enum error_code check_rate(const struct command_config_op *op, char reason[200])
 {
@@ -201,6 +210,8 @@ static enum error_code check_broker(struct request *req, const struct config_cha
             err = check_foreign(c, c->ops[i].name, reason);
         if (err == ERR_NONE)
             err = config_check_voters(c, &c->ops[i], reason);
+        if (err == ERR_NONE)
+            warn_of_unclean(c, &c->ops[i]);
     }
     return err;
 }
