@@ -48,6 +48,16 @@ void config_change_note_choice(struct request *req, struct config_change *c)
     c->ops = ops;
 }
 
+/* A client that changes one setting with AlterConfigs sends back all others that it has read. */
+static bool is_sent_back(const struct command_config_op *op, const struct image_config *configs,
+                         int count)
+{
+    FOR_EACH (config, configs, count)
+        if (slice_equal(config->name, op->name))
+            return !config_is_dynamic(op->name) && slice_equal(config->value, op->value);
+    return false;
+}
+
 struct config_change config_change_spare_own(struct request *req, const struct config_change *c)
 {
     struct config_change out = *c;
@@ -62,12 +72,14 @@ struct config_change config_change_spare_own(struct request *req, const struct c
         count = img->broker_configs_count;
     }
     struct map named = {0};
-    FOR_EACH (op, c->ops, c->ops_count)
-        named_note(&named, op->name);
     out.replace_all = false;
     out.ops = arena_need(&req->arena, sizeof(*out.ops) * (size_t)(c->ops_count + count));
-    if (c->ops_count > 0)
-        memcpy(out.ops, c->ops, sizeof(*out.ops) * (size_t)c->ops_count);
+    out.ops_count = 0;
+    FOR_EACH (op, c->ops, c->ops_count) {
+        named_note(&named, op->name);
+        if (!is_sent_back(op, configs, count))
+            out.ops[out.ops_count++] = *op;
+    }
     FOR_EACH (config, configs, count) {
         if (!config_is_own(config->name) && map_find(&named, config->name) == NULL)
             out.ops[out.ops_count++] =

@@ -20,6 +20,6 @@ enum error_code config_check_voters(const struct config_change *c,
 void config_change_note_choice(struct request *req, struct config_change *c);
 
 /* AlterConfigs deletes every setting that it does not name. For a broker's settings, this function
- * turns the request into one that deletes each of them by name, and so keeps Millrace's own. Any
- * other change is returned as it is. */
+ * turns the request into one that deletes each of them by name, and so keeps Millrace's own. The
+ * request may name those with the values that they have. Any other change is returned as it is. */
 struct config_change config_change_spare_own(struct request *req, const struct config_change *c);
