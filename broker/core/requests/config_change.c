@@ -405,20 +405,24 @@ struct config_change config_change_new(struct request *req, int8_t type, struct 
     return c;
 }
 
-static bool topics_exist(const struct request *req, const struct config_change *changes,
-                         int32_t count)
+/* A missing topic may be new. A change that replaces all settings also removes those that this node
+ * has not seen yet, and they have to be checked like the others. */
+static bool needs_newest(const struct request *req, const struct config_change *changes,
+                         int32_t count, bool validate_only)
 {
     FOR_EACH (c, changes, count)
-        if (c->type == CONFIG_RESOURCE_TOPIC && image_find_topic(req->image, c->name) == NULL)
-            return false;
-    return true;
+        if ((c->replace_all && !validate_only) ||
+            (c->type == CONFIG_RESOURCE_TOPIC && image_find_topic(req->image, c->name) == NULL))
+            return true;
+    return false;
 }
 
 void config_changes_submit(struct request *req, const struct config_change *changes, int32_t count,
                            bool validate_only)
 {
     int64_t timeout_ms = config_number(req->parts->config, CONFIG_REQUEST_TIMEOUT_MS);
-    if (req->image != NULL && !topics_exist(req, changes, count) && request_catch_up(req))
+    if (req->image != NULL && needs_newest(req, changes, count, validate_only) &&
+        request_catch_up(req))
         return;
     struct submissions *all = submissions_new(req, timeout_ms, request_reply);
     struct map named = {0};

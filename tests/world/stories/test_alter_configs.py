@@ -1,6 +1,7 @@
 """AlterConfigs replaces all settings of a resource. Kafka's tools before 4.0 use it for brokers."""
-from messages import ask
+from messages import APIS, ask, decode, encode
 from millrace_cluster import until
+from model import MODEL
 
 BROKER = 4
 INVALID_REQUEST = 42
@@ -34,3 +35,26 @@ def test_a_client_may_send_back_the_settings_that_it_has_read(make_cluster):
     assert defaults(cluster, 1) == wanted
     assert replace(cluster, wanted | {MADE: "other"}) == INVALID_REQUEST
     assert defaults(cluster, 1) == wanted
+
+
+def test_a_broker_with_old_metadata_also_removes_a_setting_that_it_has_not_seen(cluster):
+    controller = cluster.controller()
+    late = max(set(cluster.ids()) - {controller})
+    before = defaults(cluster, late)
+    link = MODEL.links[controller][late]
+    key = APIS["AlterConfigs"].key
+
+    def send(conn, settings):
+        return conn.send(key, 2, encode("AlterConfigs", 2, {"resources": resources(settings)}))
+
+    with cluster.connect(controller) as first, cluster.connect(late) as second:
+        link.closed_port = int(cluster.quorum_address(late).split(":")[1])
+        send(first, before | {RETENTION: "5000"})
+        until(lambda: RETENTION in defaults(cluster, controller), pause_s=0.005, what="the change")
+        sent = send(second, before)
+        assert defaults(cluster, late) == before
+        link.closed_port = 0
+        answer = second.receive(key, 2, sent)
+    assert decode("AlterConfigs", 2, answer.data[answer.position:])["responses"][0][
+        "error_code"] == 0
+    assert defaults(cluster, late) == before
