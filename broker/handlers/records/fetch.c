@@ -364,6 +364,13 @@ static bool load_start(struct request *req, struct fetch_state *st, const struct
     return true;
 }
 
+/* No record can end the wait of a request without partitions. A consumer closes its session with
+ * such a request. The plan of a session that goes on lacks the idle partitions. */
+static bool consumes_nothing(const struct fetch_state *st)
+{
+    return st->replica_id < 0 && st->plan.count == 0 && st->plan.kind != FETCH_INCREMENTAL;
+}
+
 static void round_run(struct request *req)
 {
     thread_assert(&NET);
@@ -391,7 +398,7 @@ static void round_run(struct request *req)
         wait_ms += MAX(least_ms - MAX(in->max_wait_ms, 0), (int64_t)0);
         enough = MAX(enough, 1);
     }
-    bool has_enough = round.bytes + round.unfilled_bytes >= enough;
+    bool has_enough = round.bytes + round.unfilled_bytes >= enough || consumes_nothing(st);
     bool due = round.failed || has_enough || wait_ms <= 0 || st->interrupted;
     if (due || request_room(req) != ERR_NONE) {
         if (!due) /* the next request waits instead, in the socket */

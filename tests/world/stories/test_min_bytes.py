@@ -1,9 +1,9 @@
-"""When a consumer with a large fetch.min.bytes waits."""
+"""When the Fetch of a consumer waits for fetch.min.bytes."""
 import time
 
 import pytest
 
-from raw import api
+from raw import api, wire
 from raw.records import batch, batches
 
 MIB = 1 << 20
@@ -48,3 +48,29 @@ def test_a_consumer_waits_only_in_the_last_segment(make_cluster):
     assert fetched(cluster, [2], min_bytes=500_000) == ([1], False)
     assert fetched(cluster, [0], min_bytes=10 * MIB) == ([3], False)
     assert fetched(cluster, [4], min_bytes=500_000) == ([1], True)
+
+
+@pytest.mark.parametrize("parked", [False, True])
+def test_the_fetch_that_closes_a_session_does_not_wait(make_cluster, parked):
+    """It names no partition. The Java consumer's close() waits for its answer."""
+    cluster = filled(make_cluster, 0)
+    with cluster.connect(1) as conn:
+        session = api.fetch(conn, [("bulk", 0, 0)], 12, session=(0, 0)).session
+        began = time.monotonic()
+        sent = [conn.send(wire.FETCH, 12, api.fetch_body([], 12, max_wait_ms=WAIT_S * 1000,
+                                                         session=(session, epoch)))
+                for epoch in ([1, -1] if parked else [-1])]
+        closed = [api.read_fetch(conn.receive(wire.FETCH, 12, each), 12) for each in sent][-1]
+    assert (closed.error, closed.session, closed.partitions) == (0, 0, [])
+    assert time.monotonic() - began < WAIT_S / 2
+
+
+def test_a_session_whose_partitions_are_all_idle_waits(make_cluster):
+    cluster = filled(make_cluster, 0)
+    with cluster.connect(1) as conn:
+        session = api.fetch(conn, [("bulk", 0, 0)], 12, session=(0, 0)).session
+        for epoch in 1, 2, 3:
+            began = time.monotonic()
+            got = api.fetch(conn, [], 12, max_wait_ms=WAIT_S * 1000, session=(session, epoch))
+            assert (got.error, got.session, got.partitions) == (0, session, [])
+            assert time.monotonic() - began > WAIT_S / 2
