@@ -216,6 +216,8 @@ static void busy_again(struct request *req)
 void request_throttle(struct request *req, int32_t ms)
 {
     req->throttle_ms = MAX(req->throttle_ms, ms);
+    if (ms > 0)
+        conn_mute(req->conn, ms);
 }
 
 /* Applies the request quota. Runs just before the answer is encoded, because the answer has the

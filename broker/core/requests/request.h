@@ -103,8 +103,8 @@ struct request *request_repeat(const struct request *req) ON(NET);
 /* Makes the answer nothing but this error. Returns false if the API has no error code for the whole
  * answer in this version. */
 bool request_set_error(struct request *req, enum error_code err) MUST_CHECK;
-/* Tells the client in the answer that it is over a quota, and mutes its connection for this time.
- * If this is called several times, the longest time counts. */
+/* Tells the client in the answer that it is over a quota, and mutes its connection for this time:
+ * at once, and again with the answer. If this is called several times, the longest time counts. */
 void request_throttle(struct request *req, int32_t ms) ON(NET);
 /* Closes the connection without an answer, and logs one line. */
 void request_refuse(struct request *req, const char *reason) ON(NET);

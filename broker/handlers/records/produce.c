@@ -265,8 +265,6 @@ static void finish(struct request *req)
             if (p->error_code != ERR_NONE)
                 p->base_offset = -1;
         }
-    struct quota_limit limit = request_quota(req, QUOTA_PRODUCE);
-    request_throttle(req, quotas_record(req->node->quotas, &limit, (double)req->frame_size));
     if (in->acks == ACKS_NONE) {
         /* There is no answer. As in Kafka, closing the connection is the only sign of an error. */
         request_reply_silently(req, failed);
@@ -518,6 +516,24 @@ static bool may_mistake_id(struct request *req, const struct produce_request *in
 
 static void produce_begin(struct request *req, struct validation *validation);
 
+/* Call it before the request waits for the replicas. Otherwise the connection would go on reading
+ * requests meanwhile, however far they are over the quota. */
+static void bytes_count(struct request *req) ON(NET)
+{
+    struct quota_limit limit = request_quota(req, QUOTA_PRODUCE);
+    request_throttle(req, quotas_record(req->node->quotas, &limit, (double)req->frame_size));
+}
+
+/* Returns the error for all partitions of the request, or ERR_NONE. */
+static enum error_code whole_check(struct request *req, const struct produce_request *in) ON(NET)
+{
+    if (in->acks < ACKS_ALL || in->acks > 1)
+        return ERR_INVALID_REQUIRED_ACKS;
+    if (slice_is_null(in->transactional_id))
+        return any_transactional(in) ? ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED : ERR_NONE;
+    return access_check(req, ACL_TRANSACTIONAL_ID, in->transactional_id, ACL_WRITE);
+}
+
 static void append_all(struct request *req, struct validation *validation) ON(NET)
 {
     const struct produce_request *in = req->in;
@@ -525,15 +541,10 @@ static void append_all(struct request *req, struct validation *validation) ON(NE
     sequence_gaps_request(&req->conn->gaps);
     out->responses = produce_topic_result_array(&req->arena, in->topic_data_count);
     out->responses_count = in->topic_data_count;
-    if (in->acks < ACKS_ALL || in->acks > 1) {
-        refuse_all(in, req, out, ERR_INVALID_REQUIRED_ACKS);
-        finish(req);
-        return;
-    }
-    if (slice_is_null(in->transactional_id)
-            ? any_transactional(in)
-            : !access_allowed(req, ACL_TRANSACTIONAL_ID, in->transactional_id, ACL_WRITE)) {
-        refuse_all(in, req, out, ERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+    enum error_code err = whole_check(req, in);
+    if (err != ERR_NONE) {
+        bytes_count(req);
+        refuse_all(in, req, out, err);
         finish(req);
         return;
     }
@@ -545,6 +556,7 @@ static void append_all(struct request *req, struct validation *validation) ON(NE
         scratch_deinit(&scratch);
         return;
     }
+    bytes_count(req);
     struct txn_appends *kept =
         txn_appends_new(req->node->txn_batches, req, in->transactional_id, append_kept, await_all);
     req->state = kept;

@@ -1,0 +1,32 @@
+"""Limits for clients hold for the clients, and do not stop the brokers."""
+import time
+
+import pytest
+from confluent_kafka import Producer
+
+from messages import ask
+
+
+def set_quota(cluster, key, value):
+    with cluster.connect(1) as conn:
+        answer = ask(conn, "AlterClientQuotas", 0, entries=[
+            {"entity": [{"entity_type": "user", "entity_name": None}],
+             "ops": [{"key": key, "value": value}]}])
+    assert answer["entries"][0]["error_code"] == 0
+
+
+@pytest.mark.parametrize("in_flight", [5, 1_000_000])
+def test_requests_in_flight_do_not_multiply_a_producers_quota(cluster, in_flight):
+    """Each request is worth five seconds, and a sync takes long enough to read many of them."""
+    rate, count, size = 20_000, 30, 100_000
+    cluster.create_topic("bulk")
+    set_quota(cluster, "producer_byte_rate", rate)
+    for node in cluster.ids():
+        cluster.disk(node).sync_ns = 20_000_000
+    producer = Producer({"bootstrap.servers": cluster.bootstrap(), "batch.size": size,
+                         "max.in.flight": in_flight, "socket.timeout.ms": 300_000})
+    began, errors = time.monotonic(), []
+    for _ in range(count):
+        producer.produce("bulk", bytes(size), on_delivery=lambda err, _: errors.append(err))
+    assert producer.flush(300) == 0 and errors == [None] * count
+    assert 0.8 * rate < count * size / (time.monotonic() - began) < 1.5 * rate
