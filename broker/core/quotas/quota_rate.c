@@ -50,13 +50,23 @@ bool quota_rate_is_idle(const struct quota_rate *r, int64_t now_ms)
     return true;
 }
 
-void quota_tokens_take(struct quota_tokens *t, double units, double limit, int64_t now_ms)
+/* After a change of the limit, the units that have not expired yet expire at the new rate. */
+static void limit_follow(struct quota_tokens *t, double limit, int64_t now_ms)
 {
-    t->full_ms = MAX(t->full_ms, (double)now_ms) + units * 1000 / limit;
+    double left_ms = MAX(t->full_ms - (double)now_ms, 0.0);
+    t->full_ms = (double)now_ms + left_ms * t->limit / limit;
+    t->limit = limit;
 }
 
-int64_t quota_tokens_wait_ms(const struct quota_tokens *t, int64_t now_ms)
+void quota_tokens_take(struct quota_tokens *t, double units, double limit, int64_t now_ms)
 {
+    limit_follow(t, limit, now_ms);
+    t->full_ms += units * 1000 / limit;
+}
+
+int64_t quota_tokens_wait_ms(struct quota_tokens *t, double limit, int64_t now_ms)
+{
+    limit_follow(t, limit, now_ms);
     double wait_ms = t->full_ms - (double)now_ms - QUOTA_WINDOWS * QUOTA_WINDOW_MS;
     return wait_ms <= 0 ? 0 : (int64_t)MIN(wait_ms + 0.5, (double)INT32_MAX);
 }

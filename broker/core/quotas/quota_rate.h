@@ -30,8 +30,9 @@ bool quota_rate_is_idle(const struct quota_rate *r, int64_t now_ms);
  * has to wait afterwards. */
 struct quota_tokens {
     double full_ms; /* the time when everything that was taken has expired */
+    double limit;   /* the units per second by which full_ms was computed */
 };
 
 void quota_tokens_take(struct quota_tokens *t, double units, double limit, int64_t now_ms);
 /* Returns how long to wait until more may be taken, 0: no wait. */
-int64_t quota_tokens_wait_ms(const struct quota_tokens *t, int64_t now_ms);
+int64_t quota_tokens_wait_ms(struct quota_tokens *t, double limit, int64_t now_ms);

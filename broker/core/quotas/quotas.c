@@ -144,11 +144,11 @@ enum error_code quotas_mutate(struct quotas *qs, const struct quota_limit *limit
         return ERR_NONE;
     mutex_lock(&qs->lock);
     struct bucket *b = bucket_get(qs, limit->kind, limit->who, now_ms);
-    int64_t wait_ms = strict ? quota_tokens_wait_ms(&b->tokens, now_ms) : 0;
+    int64_t wait_ms = strict ? quota_tokens_wait_ms(&b->tokens, limit->rate, now_ms) : 0;
     if (wait_ms == 0)
         quota_tokens_take(&b->tokens, partitions, limit->rate, now_ms);
     if (!strict)
-        wait_ms = quota_tokens_wait_ms(&b->tokens, now_ms);
+        wait_ms = quota_tokens_wait_ms(&b->tokens, limit->rate, now_ms);
     bool log = to_be_logged(b, wait_ms, now_ms);
     mutex_unlock(&qs->lock);
     if (log)

@@ -6,6 +6,8 @@ from confluent_kafka import Producer
 
 from messages import ask
 
+THROTTLED = 89
+
 
 def set_quota(cluster, key, value):
     with cluster.connect(1) as conn:
@@ -30,3 +32,20 @@ def test_requests_in_flight_do_not_multiply_a_producers_quota(cluster, in_flight
         producer.produce("bulk", bytes(size), on_delivery=lambda err, _: errors.append(err))
     assert producer.flush(300) == 0 and errors == [None] * count
     assert 0.8 * rate < count * size / (time.monotonic() - began) < 1.5 * rate
+
+
+def test_a_higher_mutation_rate_shortens_the_wait(make_cluster):
+    cluster = make_cluster(1)
+
+    def create(name, partitions):
+        with cluster.connect(1) as conn:
+            return ask(conn, "CreateTopics", 7, timeout_ms=10000, topics=[
+                {"name": name, "num_partitions": partitions, "replication_factor": 1}
+            ])["topics"][0]["error_code"]
+
+    set_quota(cluster, "controller_mutation_rate", 0.01)
+    assert (create("first", 50), create("second", 1)) == (0, THROTTLED)
+    set_quota(cluster, "controller_mutation_rate", 2)
+    assert create("second", 1) == THROTTLED
+    time.sleep(50 / 2)
+    assert create("second", 1) == 0

@@ -44,9 +44,9 @@ TEST(many_may_be_taken_at_once_and_are_waited_for)
 {
     struct quota_tokens t = {0};
     quota_tokens_take(&t, 30000, LIMIT, 50000);
-    assert_int_equal(quota_tokens_wait_ms(&t, 50000), 19000);
-    assert_int_equal(quota_tokens_wait_ms(&t, 69000), 0);
+    assert_int_equal(quota_tokens_wait_ms(&t, LIMIT, 50000), 19000);
+    assert_int_equal(quota_tokens_wait_ms(&t, LIMIT, 69000), 0);
     for (int i = 0; i < 1000; i++) /* fractions add up */
         quota_tokens_take(&t, 0.1, LIMIT, 69000);
-    assert_int_equal(quota_tokens_wait_ms(&t, 69000), 100);
+    assert_int_equal(quota_tokens_wait_ms(&t, LIMIT, 69000), 100);
 }
