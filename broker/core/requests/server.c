@@ -192,12 +192,23 @@ static int64_t connections_max(const struct conns *conns)
     return MIN(most, descriptors_connections_max(conns->parts.config));
 }
 
+/* `all` is the number of the node's connections. Clients must not cut off brokers. So the
+ * CONTROLLER listener has no limit, and for the inter-broker listener only its own connections
+ * count, as long as there are file descriptors. */
+static bool is_full(struct listener *l, int64_t all, int64_t most)
+{
+    const struct config *config = l->server->conns.parts.config;
+    if (listener_is_controller(l) || all < most)
+        return false;
+    return strcasecmp(l->name, config->inter_broker_listener) != 0 ||
+           atomic_load(&l->connections) >= most || all >= descriptors_connections_max(config);
+}
+
 static void hand_over(struct listener *l, int fd, struct tls_conn *tls)
 {
     struct conns *conns = &l->server->conns;
     int64_t most = connections_max(conns);
-    bool bounded = l != controller_listener(l->server); /* a limit there would cut off brokers */
-    if (atomic_fetch_add(&conns->count, 1) >= most && bounded) {
+    if (is_full(l, atomic_fetch_add(&conns->count, 1), most)) {
         atomic_fetch_sub(&conns->count, 1);
         LOG_WARN("connection refused", "listener=%s reason=max.connections most=%lld", l->name,
                  (long long)most);

@@ -1,10 +1,14 @@
 """Limits for clients hold for the clients, and do not stop the brokers."""
+import contextlib
 import time
 
 import pytest
 from confluent_kafka import Producer
 
 from messages import ask
+from millrace_cluster import until
+from model import address
+from raw import api, wire
 
 THROTTLED = 89
 
@@ -49,3 +53,23 @@ def test_a_higher_mutation_rate_shortens_the_wait(make_cluster):
     assert create("second", 1) == THROTTLED
     time.sleep(50 / 2)
     assert create("second", 1) == 0
+
+
+def test_a_broker_returns_while_clients_have_all_connections(make_cluster):
+    cluster = make_cluster(0, max_connections=40, inter_broker_listener_name="INNER",
+                           listener_security_protocol_map="PLAINTEXT:PLAINTEXT,INNER:PLAINTEXT,"
+                                                          "CONTROLLER:PLAINTEXT")
+    usual = cluster.settings_of
+    cluster.settings_of = lambda node: usual(node) | {
+        "listeners": f"{usual(node)['listeners']},INNER://{address(node)}:9292"}
+    cluster.up(3)
+    cluster.create_on("t", [1, 2, 3])
+    cluster.stop(3)
+    cluster.write("t", [b"a record"])
+    with contextlib.ExitStack() as clients:
+        watcher = clients.enter_context(cluster.connect(1))
+        with pytest.raises(wire.Closed):
+            for _ in range(40):
+                api.api_versions(clients.enter_context(cluster.connect(1)))
+        cluster.start_only(3)
+        until(lambda: len(api.metadata(watcher, ["t"]).topics[0].partitions[0].isr) == 3)
