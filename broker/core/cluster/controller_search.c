@@ -129,7 +129,8 @@ void controller_search_name_leader(const struct controller_search *s, struct quo
     snprintf(status->leader_address, sizeof(status->leader_address), "%s", s->leader.address);
 }
 
-struct controller_search *controller_search_start(const struct link_parts *parts, struct read_lease *reads)
+struct controller_search *controller_search_start(const struct link_parts *parts,
+                                                  struct read_lease *reads)
 {
     struct controller_search *s = mem_zalloc(sizeof(*s));
     *s = (struct controller_search){.parts = parts, .reads = reads, .term = -1};

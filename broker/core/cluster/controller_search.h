@@ -14,11 +14,13 @@
 struct controller_search;
 
 /* `parts` and `reads` must outlive it. */
-struct controller_search *controller_search_start(const struct link_parts *parts, struct read_lease *reads) ON(NET);
+struct controller_search *controller_search_start(const struct link_parts *parts,
+                                                  struct read_lease *reads) ON(NET);
 void controller_search_stop(struct controller_search *s) ON(NET);
 /* A controller has answered a hello, and gets the next one after this time. */
 void controller_search_put_off(struct controller_search *s, int64_t next_ms) ON(NET);
 /* Call it with each attempt at a hello. */
 void controller_search_turn(struct controller_search *s) ON(NET);
 /* Puts the controller that has answered into the status, unless the status has a later term. */
-void controller_search_name_leader(const struct controller_search *s, struct quorum_status *status) ON(NET);
+void controller_search_name_leader(const struct controller_search *s, struct quorum_status *status)
+    ON(NET);
