@@ -133,7 +133,10 @@ struct controller_search *controller_search_start(const struct link_parts *parts
                                                   struct read_lease *reads)
 {
     struct controller_search *s = mem_zalloc(sizeof(*s));
-    *s = (struct controller_search){.parts = parts, .reads = reads, .term = -1};
+    /* Nobody is asked before the first controller has answered. Until then the voters' addresses
+     * may be those of a cluster whose folders were copied (coord/quorum/places.c). */
+    *s =
+        (struct controller_search){.parts = parts, .reads = reads, .ask_ms = INT64_MAX, .term = -1};
     FOR_EACH (v, s->voters, QUORUM_VOTERS_MAX)
         v->all = s;
     return s;

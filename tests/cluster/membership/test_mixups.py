@@ -242,3 +242,22 @@ def test_second_process_under_an_id_is_kept_out(shared, tmp_path):
             print(path.read_text())
     assert load.fatal is None and not load.failures
     assert shared.active(1) == {1, 2, 3}
+
+
+def test_broker_of_a_copy_does_not_register_in_the_original(make_cluster):
+    """Its snapshot has the cluster's id and the addresses of the original's voters."""
+    original, copy = (make_cluster(4, controller_quorum_snapshot_entries=16) for _ in range(2))
+    for number in range(16):
+        original.create_topic(f"fills-the-log-{number}")
+    for node in 4, 3, 2, 1:
+        original.stop(node)
+        copy.kill(node)
+        shutil.rmtree(copy.data(node))
+        shutil.copytree(original.data(node), copy.data(node))
+    for node in 1, 2, 3:
+        original.start_only(node)
+    until(lambda: original.active(1) == {1, 2, 3}, what="the original")
+    copy.start_only(4)
+    until(lambda: "restored from a snapshot" in copy.log(4), what="its metadata")
+    copy.run("--timeout", 30, "up")
+    assert original.active(1) == {1, 2, 3}
