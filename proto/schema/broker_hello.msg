@@ -54,7 +54,7 @@ response
   error_code       int16
   broker_epoch     int64  default=-1
   fenced           bool   default=true
-  leader_id        int32  default=-1
+  leader_id        int32  default=-1  # in answer to votes_in, only the controller names itself
   should_shutdown  bool
   lease_ms         int32
   clocks           int32  tag=10 default=-1

@@ -57,7 +57,9 @@ static void answered(void *arg, int err, const void *response)
     int64_t sign_ms = v->refused_ms != 0 ? no_majority_ms(s) : 0;
     if (sign_ms != 0)
         read_lease_extend(s->reads, sign_ms);
-    if (err == 0 && answer->error_code == ERR_NONE) {
+    /* Only the controller names itself. It may answer under the name of another voter that is down,
+     * but that name will lead elsewhere again. */
+    if (err == 0 && answer->leader_id == v->node_id) {
         s->leader = *v;
         s->term = answer->term;
     }
