@@ -2,6 +2,9 @@
 import sys
 import time
 
+import pytest
+
+from commands import run_at
 from millrace_cluster import until
 from model import MODEL, ROOT, Process
 from raw import api
@@ -19,6 +22,19 @@ while ends := (listener.accept()[0], socket.create_connection(other)):
     for pair in ends, ends[::-1]:
         threading.Thread(target=copy, args=pair).start()
 """
+CLOSER = """
+import socket, sys
+host, port = sys.argv[1].split(":")
+listener = socket.create_server((host, int(port)))
+while True:
+    listener.accept()[0].close()
+"""
+NOT_LEADER = 6
+
+
+def end_error(cluster, node, topic):
+    with cluster.connect(node) as conn:
+        return api.list_offsets(conn, topic, -1).error
 
 
 def quorum_port(cluster, node):
@@ -44,3 +60,97 @@ def test_a_controller_that_answers_under_the_name_of_a_dead_voter_is_not_kept(ma
     with cluster.connect(4) as conn:
         assert api.create_topics(conn, [api.topic_spec("forwarded")])["forwarded"].error == 0
     relay.kill()
+
+
+def test_a_deaf_voter_keeps_its_session_when_it_no_longer_knows_the_leader_of_its_term(cluster):
+    leader = cluster.controller()
+    node = min({1, 2, 3} - {leader})
+    for other in {1, 2, 3} - {node}:
+        MODEL.links[other][node].closed_port = quorum_port(cluster, node)
+    time.sleep(10)
+    assert f"node_id={node} reason=session_timeout" not in cluster.log(leader)
+
+
+def test_a_broker_that_has_found_a_controller_can_become_the_next_one(make_cluster):
+    """Only the voter that was deaf has the newest entry afterwards."""
+    cluster = make_cluster(3, auto_balance="false")
+    leader = cluster.controller()
+    node, third = {1, 2, 3} - {leader}
+    MODEL.links[leader][node].closed_port = quorum_port(cluster, node)
+    time.sleep(3)
+    MODEL.links[leader][node].closed_port = 0
+    time.sleep(30)
+    cluster.stop(third)
+    cluster.create_on("newest", [node])
+    cluster.kill(leader)
+    cluster.mark()
+    cluster.start(third)
+    assert "this node is the active controller" in cluster.log(node)
+    time.sleep(3)
+    assert cluster.active(third) == {node, third}
+
+
+@pytest.mark.parametrize("is_drained, bytes_max", [(False, 2000), (True, 1000)])
+def test_a_broker_that_gets_answers_asks_no_other_voter(make_cluster, is_drained, bytes_max):
+    """Its greetings and pings take about half of these bytes."""
+    cluster = make_cluster(4)
+    if is_drained:
+        assert run_at(cluster.address(1), "cluster", "drain", "4").returncode == 0
+    time.sleep(3)
+    link = MODEL.links[4][min({1, 2, 3} - {cluster.controller()})]
+    before = link.bytes
+    time.sleep(10)
+    assert link.bytes - before < bytes_max
+
+
+def test_questions_to_a_paused_voter_do_not_pile_up(make_cluster):
+    cluster = make_cluster(4, broker_session_timeout_ms=9000)
+    leader = cluster.controller()
+    for node in 1, 2, 3:
+        cluster.pause(node)
+    time.sleep(3)
+    link = MODEL.links[4][min({1, 2, 3} - {leader})]
+    before = link.bytes
+    time.sleep(5)
+    assert link.bytes - before < 1000
+
+
+def test_the_answers_of_the_last_voter_do_not_end_the_read_lease(make_cluster):
+    cluster = make_cluster(4)
+    topic = cluster.create_on("read", [4])
+    for node in 1, 2:
+        cluster.kill(node)
+    for _ in range(50):
+        time.sleep(0.1)
+        assert end_error(cluster, 4, topic) == 0
+
+
+def test_voters_that_close_the_connection_are_no_sign_that_the_quorum_is_lost(make_cluster):
+    """A proxy does so if it cannot reach them."""
+    cluster = make_cluster(4)
+    topic = cluster.create_on("read", [4])
+    for node in 1, 2:
+        cluster.kill(node)
+    proxies = [Process(node, [sys.executable, "-c", CLOSER, cluster.quorum_address(node)],
+                       ROOT / "proxy") for node in (1, 2)]
+    time.sleep(2.5)
+    assert end_error(cluster, 4, topic) == NOT_LEADER
+    for proxy in proxies:
+        proxy.kill()
+
+
+def test_a_former_voter_that_refuses_is_no_sign_that_the_quorum_is_lost(make_cluster):
+    cluster = make_cluster(5, auto_balance="false")
+    topic = cluster.create_on("read", [5])
+    cluster.pause(first := cluster.controller())  # broker 5 asks the first voters
+    time.sleep(3)
+    cluster.resume(first)
+    assert run_at(cluster.address(5), "cluster", "drain", "3").returncode == 0
+    until(lambda: "this node votes" in cluster.log(4), what="the next voter")
+    for node in 3, 2:
+        cluster.stop(node)
+    time.sleep(1)
+    for node in 1, 4:
+        MODEL.links[5][node].is_cut = MODEL.links[node][5].is_cut = True
+    time.sleep(2.5)
+    assert end_error(cluster, 5, topic) == NOT_LEADER
