@@ -116,8 +116,7 @@ void health_reports_turn(struct health_reports *h)
     if (img == NULL) /* it has had no roles yet */
         return;
     if (atomic_load(&self->broker_epoch) >= 0)
-        pings_turn(h->pings, img,
-                   h->advice.measure || (h->worst != REPLACED && !self_has_lease(self)));
+        pings_turn(h->pings, img, h->advice.measure || !self_has_lease(self));
     clients_release(h, img);
     image_unref(img);
 }
