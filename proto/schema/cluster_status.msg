@@ -9,7 +9,6 @@ request
   try_nodes   []int32  tag=6
   brief       bool   tag=10            # the text is not wanted
   calls_roll  bool   tag=15            # ask who is there, although the text is not wanted
-  wants_backlogs  bool  tag=20         # with `tries`
 
 response
   well           bool
@@ -37,7 +36,7 @@ response
     votes        bool
     serves       bool                            # the metadata says that it is a broker, and up
     silent       bool                            # it was asked just now, and did not answer
-  backlogs       []backlog    tag=20             # of the partitions that this node leads
+  backlogs       []backlog    tag=20             # with `tries`: of the partitions that it leads
     topic_id     uuid                            # (coord/controller/reach.h)
     partition    int32
     node         int32

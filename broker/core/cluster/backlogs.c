@@ -20,14 +20,13 @@ static void backlog_add(struct reach *to, struct replicas *replicas, struct reac
     replica_unref(r);
 }
 
-void backlogs_add(struct reach *to, struct replicas *replicas, const struct image *img,
-                  int32_t self)
+void backlogs_add(struct reach *to, struct replicas *replicas, const struct image *img)
 {
     FOR_EACH (topic, img->topics, img->topics_count) {
         for (int32_t i = 0; i < (*topic)->partitions_count; i++) {
             const struct image_partition *p = &(*topic)->partitions[i];
             FOR_EACH (id, p->replicas, p->replicas_count)
-                if (p->leader == self && replica_is_in_reserve(img, *topic, i, *id))
+                if (replica_is_in_reserve(img, *topic, i, *id))
                     backlog_add(to, replicas, (struct reach_backlog){(*topic)->id, i, *id, 0, 0});
         }
     }

@@ -5,7 +5,6 @@
 #include "coord/image/image.h"
 #include "replication/replicas/replicas.h"
 
-/* Adds one for each replica in reserve (coord/image/demotion.h) of the partitions that `self`
+/* Adds one for each replica in reserve (coord/image/demotion.h) of the partitions that this node
  * leads. Any thread. */
-void backlogs_add(struct reach *to, struct replicas *replicas, const struct image *img,
-                  int32_t self);
+void backlogs_add(struct reach *to, struct replicas *replicas, const struct image *img);

@@ -27,7 +27,6 @@ struct reach_survey {
     struct quorum_status status;
     struct reach found;
     int64_t ask_ms;
-    bool wants_backlogs;
     bool needs_majority; /* if too few voters answer, the fenced ones are asked, too */
     int open;            /* calls without an answer, plus one at the beginning */
 };
@@ -189,11 +188,8 @@ static void node_ask(struct reach_survey *s, int32_t id, int32_t *nodes, int cou
         links_try(s, nodes, count);
         return;
     }
-    struct cluster_status_request in = {.restart_of = -1,
-                                        .tries = true,
-                                        .try_nodes = nodes,
-                                        .try_nodes_count = count,
-                                        .wants_backlogs = s->wants_backlogs};
+    struct cluster_status_request in = {
+        .restart_of = -1, .tries = true, .try_nodes = nodes, .try_nodes_count = count};
     bool controller_port = one_votes(s, id) || !both_are_brokers(s, id);
     peers_call(s->q.peers, s->q.thread, s->img,
                &(struct peers_call){id, controller_port ? PEERS_CONTROLLER : PEERS_AS_NODE,
@@ -224,8 +220,7 @@ void reach_survey_all(const struct reach_question *q, struct replicas *own)
     struct reach_survey *s = survey_new(q);
     int32_t nodes[QUORUM_MEMBERS_MAX];
     int count = nodes_up(s, -1, nodes, QUORUM_MEMBERS_MAX);
-    s->wants_backlogs = true;
-    backlogs_add(&s->found, own, s->img, q->self);
+    backlogs_add(&s->found, own, s->img);
     FOR_EACH (id, nodes, count)
         node_ask(s, *id, nodes, count);
     survey_release(s);

@@ -88,7 +88,7 @@ static void backlogs_fill(struct request *req)
 {
     struct cluster_status_response *out = req->out;
     struct reach own = {0};
-    backlogs_add(&own, req->node->replicas, req->image, req->node->self.id);
+    backlogs_add(&own, req->node->replicas, req->image);
     out->backlogs = cluster_status_backlog_array(&req->arena, (int32_t)own.backlogs.count);
     FOR_EACH (b, own.backlogs.items, own.backlogs.count)
         out->backlogs[out->backlogs_count++] = (struct cluster_status_backlog){
@@ -115,13 +115,13 @@ static void links_try(struct request *req, const struct cluster_status_request *
     thread_assert(&NET);
     struct node *n = req->node;
     struct reach_question q = {n->self.id, n->quorum, n->peers, req->thread, links_tried, req};
-    if (in->wants_backlogs)
-        backlogs_fill(req);
     request_hold(req);
-    if (in->tries)
+    if (in->tries) {
+        backlogs_fill(req);
         reach_try(&q, in->try_nodes, in->try_nodes_count);
-    else
+    } else {
         reach_survey_all(&q, n->replicas);
+    }
 }
 
 static void roll_called(void *arg, const struct reach *roll)
