@@ -122,6 +122,11 @@ void controller_search_put_off(struct controller_search *s, int64_t next_ms)
     voters_forget(s);
 }
 
+bool controller_search_is_on(const struct controller_search *s)
+{
+    return s->voters_count > 0;
+}
+
 void controller_search_name_leader(const struct controller_search *s, struct quorum_status *status)
 {
     if (s->term < status->term)

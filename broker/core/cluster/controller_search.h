@@ -21,6 +21,8 @@ void controller_search_stop(struct controller_search *s) ON(NET);
 void controller_search_put_off(struct controller_search *s, int64_t next_ms) ON(NET);
 /* Call it with each attempt at a hello. */
 void controller_search_turn(struct controller_search *s) ON(NET);
+/* Whether it has asked the voters since a controller last answered. */
+bool controller_search_is_on(const struct controller_search *s) ON(NET);
 /* Puts the controller that has answered into the status, unless the status has a later term. */
 void controller_search_name_leader(const struct controller_search *s, struct quorum_status *status)
     ON(NET);

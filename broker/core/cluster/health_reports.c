@@ -104,7 +104,7 @@ static void clients_release(struct health_reports *h, const struct image *img) O
     h->worst = leased ? state : MAX(h->worst, state);
 }
 
-void health_reports_turn(struct health_reports *h)
+void health_reports_turn(struct health_reports *h, bool searches)
 {
     int64_t now_ms = clock_monotonic_ms();
     if (now_ms - h->probed_ms >= PROBE_MS) {
@@ -116,7 +116,7 @@ void health_reports_turn(struct health_reports *h)
     if (img == NULL) /* it has had no roles yet */
         return;
     if (atomic_load(&self->broker_epoch) >= 0)
-        pings_turn(h->pings, img, h->advice.measure || !self_has_lease(self));
+        pings_turn(h->pings, img, h->advice.measure || searches);
     clients_release(h, img);
     image_unref(img);
 }

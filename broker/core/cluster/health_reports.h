@@ -13,8 +13,9 @@ struct health_reports;
 /* `parts` must outlive it. */
 struct health_reports *health_reports_start(const struct link_parts *parts) ON(NET);
 void health_reports_stop(struct health_reports *h) ON(NET);
-/* Call it whenever a hello is due, also if none can be sent. */
-void health_reports_turn(struct health_reports *h) ON(NET);
+/* Call it whenever a hello is due, also if none can be sent. While the broker `searches` for a
+ * controller, it pings often, to learn whether other brokers could serve its clients. */
+void health_reports_turn(struct health_reports *h, bool searches) ON(NET);
 void health_reports_send(struct health_reports *h, struct arena *arena,
                          struct broker_hello_request *in) ON(NET);
 /* Returns whether the controller waits for the next hello. */

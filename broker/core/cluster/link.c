@@ -271,9 +271,9 @@ static void hello(struct link *l)
         voter_hello(l);
         return;
     }
-    health_reports_turn(l->health);
-    read_lease_turn(l->reads);
     controller_search_turn(l->search);
+    health_reports_turn(l->health, controller_search_is_on(l->search));
+    read_lease_turn(l->reads);
     bool known = point_to_leader(l); /* this cancels a hello to a former leader */
     if (l->hello_out) {
         l->hello_again = true;
