@@ -405,13 +405,13 @@ struct config_change config_change_new(struct request *req, int8_t type, struct 
     return c;
 }
 
-/* A missing topic may be new. A change that replaces all settings also removes those that this node
- * has not seen yet, and they have to be checked like the others. */
+/* A missing topic may be new. A change that replaces all settings of a broker removes them by name
+ * (config_own.h), so this node has to know them. */
 static bool needs_newest(const struct request *req, const struct config_change *changes,
                          int32_t count, bool validate_only)
 {
     FOR_EACH (c, changes, count)
-        if ((c->replace_all && !validate_only) ||
+        if ((c->type == CONFIG_RESOURCE_BROKER && c->replace_all && !validate_only) ||
             (c->type == CONFIG_RESOURCE_TOPIC && image_find_topic(req->image, c->name) == NULL))
             return true;
     return false;
