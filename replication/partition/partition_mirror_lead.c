@@ -247,20 +247,32 @@ int64_t mirror_newest_ms(const struct partition *p)
     return partition_tier_newest_ms(p);
 }
 
+/* Where the epochs before the promotion end. The offset is -1 if neither the disk nor the store has
+ * a record of them. */
+static struct mirror_position copied_end(const struct partition *p)
+{
+    int32_t own_epoch = p->state.mirror.own_epoch;
+    struct mirror_position at = {0};
+    log_epoch_end(p->log, own_epoch - 1, &at.last_epoch, &at.offset);
+    if (at.offset >= 0 || !partition_tier_has_records(p))
+        return at;
+    partition_tier_epoch_end(p, own_epoch - 1, &at.last_epoch, &at.offset);
+    bool is_known = partition_tier_epoch_at(p, at.offset - 1) >= 0;
+    return is_known ? at : (struct mirror_position){.offset = -1, .last_epoch = -1};
+}
+
 /* Call it before the leader's epoch is in the log. */
 static int64_t own_offset(const struct partition *p)
 {
     const struct partition_mirroring *m = &p->state.mirror;
-    int32_t epoch;
-    int64_t end;
+    int64_t end = copied_end(p).offset;
     int32_t latest = log_latest_epoch(p->log, NULL);
+    if (end >= 0)
+        return end;
     /* A log that has started over does not tell whose records came before it. */
     if (latest < 0 && m->end_offset >= 0 && log_start_offset(p->log) == log_end_offset(p->log))
         return MIN(m->end_offset, log_end_offset(p->log));
-    if (latest < m->own_epoch)
-        return log_end_offset(p->log);
-    log_epoch_end(p->log, m->own_epoch - 1, &epoch, &end);
-    return end >= 0 ? end : MIN(m->end_offset, log_first_epoch_start(p->log));
+    return latest < 0 ? log_end_offset(p->log) : MIN(m->end_offset, log_first_epoch_start(p->log));
 }
 
 enum error_code mirror_before_leading(struct partition *p, struct partition_effects *fx)
@@ -330,10 +342,9 @@ enum error_code mirror_after_leading(struct partition *p, struct partition_effec
 
 bool partition_mirror_end(const struct partition *p, struct mirror_position *out)
 {
-    int64_t end;
     /* Without older epochs, the log was empty when it was promoted. */
     out->offset = p->mirror.own_offset >= 0 ? p->mirror.own_offset : log_first_epoch_start(p->log);
-    log_epoch_end(p->log, p->state.mirror.own_epoch - 1, &out->last_epoch, &end);
+    out->last_epoch = copied_end(p).last_epoch;
     return p->role == PARTITION_LEADER && !p->mirror.unready && p->state.mirror.own_epoch > 0 &&
            out->offset >= 0 && p->high_watermark >= out->offset;
 }

@@ -37,6 +37,12 @@ int64_t partition_tier_newest_ms(const struct partition *p)
     return count > 0 ? tier_entry_at(entries, count - 1).newest_ms : 0;
 }
 
+int32_t partition_tier_epoch_at(const struct partition *p, int64_t offset)
+{
+    struct tier_index index = tier_index_decode(p->tier.index, 0);
+    return tier_epoch_at(&index, offset);
+}
+
 void partition_tier_epoch_end(const struct partition *p, int32_t asked, int32_t *epoch,
                               int64_t *end_offset)
 {

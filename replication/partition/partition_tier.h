@@ -28,6 +28,8 @@ bool partition_tier_is_leaving(const struct partition *p);
 struct tier_compaction partition_tier_compaction(const struct partition *p);
 /* The largest timestamp of the store's last object or page; 0 if there is none. */
 int64_t partition_tier_newest_ms(const struct partition *p);
+/* The leader epoch of this offset in the store; -1 if it is not known. */
+int32_t partition_tier_epoch_at(const struct partition *p, int64_t offset);
 /* Like log_epoch_end(), for an epoch that is older than all on this disk. One that is older than
  * all in the store as well ends where the first of those begins. */
 void partition_tier_epoch_end(const struct partition *p, int32_t asked, int32_t *epoch,

@@ -657,6 +657,21 @@ LOG_TEST(a_promoted_leader_whose_log_has_started_over_keeps_the_mirror_end)
     partition_free(p);
 }
 
+/* The store may take records before the metadata has the mirror end. */
+LOG_TEST(a_promoted_leader_finds_the_mirror_end_in_the_store)
+{
+    struct partition *p = leader_with_all_in_the_store();
+    struct mirror_position end;
+    lead(p, 1, (struct partition_mirroring){.own_epoch = 3, .end_offset = -1});
+    assert_true(partition_mirror_end(p, &end));
+    assert_int_equal(end.offset, 10);
+    assert_int_equal(end.last_epoch, 1);
+    lead(p, 1, (struct partition_mirroring){.own_epoch = 3, .end_offset = -1});
+    assert_true(partition_mirror_end(p, &end));
+    assert_int_equal(end.offset, 10);
+    partition_free(p);
+}
+
 LOG_TEST(own_records_in_a_lost_range_stay)
 {
     struct partition *p = leader_with_transactions();
