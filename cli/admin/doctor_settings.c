@@ -19,8 +19,7 @@ static struct slice value_from(const struct describe_configs_config *config, enu
     return value;
 }
 
-/* Returns NULL if the user may not see the setting. Kafka's controller reads its own file, so only
- * Millrace's brokers are asked. */
+/* Returns NULL if the broker does not answer, or the user may not see the setting. */
 static const struct describe_configs_config *config_ask(struct doctor *d, struct cluster_node *node,
                                                         struct slice id, struct slice key)
 {
@@ -31,27 +30,32 @@ static const struct describe_configs_config *config_ask(struct doctor *d, struct
     struct describe_configs_request in = {
         .resources = &resource, .resources_count = 1, .include_synonyms = true};
     struct describe_configs_response out;
-    if (node->channel == NULL || channel_version(node->channel, API_CLUSTER_STATUS, 0) < 0 ||
-        !doctor_ask(d, node, API_DESCRIBE_CONFIGS, &in, &out) || out.results_count != 1 ||
+    if (!doctor_ask(d, node, API_DESCRIBE_CONFIGS, &in, &out) || out.results_count != 1 ||
         out.results->configs_count != 1)
         return NULL;
     return out.results->configs;
 }
 
-/* With `expects_default`, a broker without a value is taken to ask for the default. */
+/* With `expects_default`, a broker without a value is taken to ask for the default. Kafka's
+ * controller reads its own file, so only Millrace's brokers are asked. */
 static void key_check(struct doctor *d, struct slice key, bool expects_default)
 {
     struct arena *arena = &d->cluster->arena;
     struct slice used = SLICE("");
+    struct doctor_names unread = {.hint = "That needs DESCRIBE_CONFIGS on the cluster."};
     struct doctor_names brokers = {
         .hint = "Elections use only the values of the cluster and of topics. Change the cluster's "
                 "with `kafka-configs --entity-type brokers --entity-default`, or give the brokers "
                 "the same value."};
     FOR_EACH (node, d->cluster->nodes.items, d->cluster->nodes.count) {
+        if (node->channel == NULL || channel_version(node->channel, API_CLUSTER_STATUS, 0) < 0)
+            continue;
         struct slice id = arena_printf(arena, "%d", node->id);
         const struct describe_configs_config *config = config_ask(d, node, id, key);
-        if (config == NULL)
+        if (config == NULL) {
+            doctor_names_add(&unread, id);
             continue;
+        }
         struct slice cluster = value_from(config, OF_CLUSTER, OF_DEFAULT);
         struct slice own = value_from(config, OF_BROKER, OF_FILE);
         if (slice_is_null(own) && expects_default)
@@ -65,6 +69,10 @@ static void key_check(struct doctor *d, struct slice key, bool expects_default)
         doctor_names_add(&brokers, id);
     }
     doctor_names_tell(d, FINDING_NOTE, "settings", &brokers, (const char *)used.data);
+    struct slice unchecked =
+        arena_printf(arena, SLICE_FMT " was not checked, as it could not be read on these brokers",
+                     SLICE_ARG(key));
+    doctor_names_tell(d, FINDING_NOTE, "settings", &unread, (const char *)unchecked.data);
 }
 
 void doctor_settings(struct doctor *d)

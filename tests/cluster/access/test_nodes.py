@@ -218,6 +218,7 @@ def test_a_secure_cluster_comes_up_grows_and_serves_who_has_a_certificate(make_c
         env={**os.environ, "MILLRACE_PASSWORD": "secret"}).stdout
     assert b"this user may not see" in found
     assert b"their settings could not be read: made-by-use" in found
+    assert b"min.insync.replicas was not checked" in found
     with Connection(cluster.address(1)) as plain, pytest.raises(Closed):
         api.api_versions(plain)
     with pytest.raises(ScriptFailed, match="has no certificates"):
