@@ -258,6 +258,7 @@ def lack_told(text: str, asked_at: float, writes: list[Write], loss: Loss,
               source_ends: "dict[Name, int]", copy_ends: "dict[Name, int]") -> Findings:
     """A failover names no more than is missing. What is missing beyond that is in the time that it
     names, or it says that it does not know."""
+    text = text.split("In the end:")[-1]
     for topic in dict.fromkeys(name for name, _ in loss.cuts):
         name = re.escape(topic)
         told = re.findall(rf"Topic {name} lacks (\d+) offsets .* of the last ([\d.]+) s", text)

@@ -1,6 +1,7 @@
 /* A failover: the copy says what it gives up, and takes writes. It never asks the source. */
 #include "broker/features/mirror/metadata/queue_marks.h"
 #include "broker/features/mirror/metadata/queue_starts.h"
+#include "broker/features/mirror/promotion/cuts.h"
 #include "broker/features/mirror/promotion/failover_points.h"
 #include "broker/features/mirror/promotion/promote.h"
 #include "broker/features/mirror/promotion/sites.h"
@@ -18,8 +19,10 @@ struct losses {
     int64_t lag_ms;           /* the least of all leaders that have heard the source */
 };
 
+/* `ends` may be NULL. Else it has the ends of the copy, if they are later than in `progress`. */
 static void losses_tell(struct mirror_task *task, const struct image_topic *topic,
-                        const struct progress *progress, bool cuts, struct losses *sum)
+                        const struct progress *progress, bool cuts, const int64_t *ends,
+                        struct losses *sum)
 {
     int64_t lag = 0, lag_ms = 0;
     /* A topic that is not copied has not heard of the source's newer records. */
@@ -30,7 +33,8 @@ static void losses_tell(struct mirror_task *task, const struct image_topic *topi
         known = known && p != NULL && p->lag >= 0;
         if (p == NULL)
             continue;
-        lag += MAX(MIN(p->source_end - p->end, INT32_MAX), 0);
+        int64_t end = ends != NULL ? MAX(ends[i], p->end) : p->end;
+        lag += MAX(MIN(p->source_end - end, INT32_MAX), 0);
         lag_ms = MAX(lag_ms, p->lag_ms);
         if (p->lag >= 0)
             sum->lag_ms = MIN(sum->lag_ms, p->lag_ms);
@@ -84,18 +88,17 @@ static void plan_divide(struct mirror_task *task, const struct image_topic **top
 }
 
 static struct plan plan_make(struct mirror_task *task, const struct image_topic **topics,
-                             int32_t count, const struct mirror_facts_response *point)
+                             int32_t count, const struct mirror_facts_response *point,
+                             const struct progress *progress)
 {
-    struct progress progress;
     struct plan p = {.losses.lag_ms = INT64_MAX};
     plan_divide(task, topics, count, point, &p);
-    progress_gather(task, topics, count, false, &progress);
     if (point != NULL)
-        failover_point_tell(task, &progress);
+        failover_point_tell(task, progress);
     FOR_EACH (topic, p.cut, p.cut_count)
-        losses_tell(task, *topic, &progress, true, &p.losses);
+        losses_tell(task, *topic, progress, true, NULL, &p.losses);
     FOR_EACH (topic, p.whole, p.whole_count) {
-        losses_tell(task, *topic, &progress, false, &p.losses);
+        losses_tell(task, *topic, progress, false, NULL, &p.losses);
         if (point != NULL)
             task_note(task,
                       "Topic " SLICE_FMT
@@ -105,8 +108,7 @@ static struct plan plan_make(struct mirror_task *task, const struct image_topic 
     /* The leaders may have gone on copying while the controller could not reach the source. */
     if (point != NULL)
         p.age_ms = MAX(point->heard_ms - point->taken_ms,
-                       failover_point_age_ms(task, point, &progress) - p.losses.lag_ms);
-    progress_deinit(&progress);
+                       failover_point_age_ms(task, point, progress) - p.losses.lag_ms);
     return p;
 }
 
@@ -178,17 +180,53 @@ static bool go_back(struct mirror_task *task, const struct image_topic **topics,
     return task_wait(task);
 }
 
-bool sites_failover(struct mirror_task *task, const struct image_topic **topics, int32_t count,
-                    struct failover how)
+/* Where the copied records of a promoted topic end, as far as it lacked some `before`. */
+static const int64_t *copied_ends(struct mirror_task *task, const struct image_topic *topic,
+                                  const struct progress *before, const struct progress *now)
 {
-    const struct mirror_facts_response *point = how.consistent ? failover_point_read(task) : NULL;
-    if (how.consistent && point == NULL)
-        return false;
-    struct slice *names = TASK_ARRAY(task, struct slice, count);
-    for (int32_t i = 0; i < count; i++)
-        names[i] = topics[i]->name;
-    (void)queue_marks_tell(task, (struct marks_scope){SLICE_NULL, names, count, SLICE("all")});
-    struct plan p = plan_make(task, topics, count, point);
+    struct command_mirror_end *ends =
+        TASK_ARRAY(task, struct command_mirror_end, topic->partitions_count);
+    for (int32_t i = 0; i < topic->partitions_count; i++) {
+        const struct mirror_progress_partition *p = progress_find(before, topic->id, i);
+        ends[i] = (struct command_mirror_end){.offset = -1, .epoch = -1};
+        if (p != NULL && p->end < p->source_end)
+            ends[i] = (struct command_mirror_end){
+                .offset = p->source_end, .epoch = topic_mirror_partition(topic, i).own_epoch - 1};
+    }
+    return cuts_find(task, topic, ends, now);
+}
+
+/* Records arrive until the topics are promoted. So only then is the count of what they lack final.
+ */
+static void lack_tell_again(struct mirror_task *task, struct plan *p, const struct progress *before)
+{
+    struct progress now;
+    (void)task_refresh(task);
+    brokers_await(task);
+    progress_gather(task, p->whole, p->whole_count, false, &now);
+    p->losses = (struct losses){0};
+    FOR_EACH (topic, p->whole, p->whole_count) {
+        const struct image_topic *promoted = image_find_topic_by_id(task->img, (*topic)->id);
+        losses_tell(task, *topic, before, false,
+                    promoted != NULL ? copied_ends(task, promoted, before, &now) : NULL,
+                    &p->losses);
+    }
+    progress_deinit(&now);
+    (void)totals_tell(task, NULL, p);
+}
+
+static void findings_drop(struct mirror_task *task, size_t from, size_t to)
+{
+    while (to > from)
+        vec_remove(&task->findings, --to);
+}
+
+static bool fail_over(struct mirror_task *task, const struct image_topic **topics, int32_t count,
+                      struct failover how, const struct mirror_facts_response *point,
+                      const struct progress *progress)
+{
+    size_t begun = task->findings.count;
+    struct plan p = plan_make(task, topics, count, point, progress);
     size_t said = task->findings.count;
     if (!totals_tell(task, point, &p))
         return false;
@@ -206,8 +244,8 @@ bool sites_failover(struct mirror_task *task, const struct image_topic **topics,
         return true;
     LOG_WARN("failing over", "mirror=" SLICE_FMT " topics=%d consistent=%d", SLICE_ARG(task->name),
              count, how.consistent);
-    while (p.cut_count > 0 && counted > said)
-        vec_remove(&task->findings, --counted);
+    if (p.cut_count > 0)
+        findings_drop(task, said, counted);
     if (p.cut_count > 0 && !go_back(task, topics, count, &p))
         return false;
     if (p.whole_count > 0)
@@ -215,5 +253,28 @@ bool sites_failover(struct mirror_task *task, const struct image_topic **topics,
                       (struct change_mirrored){.from = PAIR_FOLLOWS,
                                                .state = MIRROR_PROMOTED,
                                                .reason = FAILOVER_REASON});
-    return task_wait(task);
+    if (!task_wait(task))
+        return false;
+    if (point == NULL && p.losses.lacking > 0) {
+        findings_drop(task, begun, counted);
+        lack_tell_again(task, &p, progress);
+    }
+    return true;
+}
+
+bool sites_failover(struct mirror_task *task, const struct image_topic **topics, int32_t count,
+                    struct failover how)
+{
+    const struct mirror_facts_response *point = how.consistent ? failover_point_read(task) : NULL;
+    if (how.consistent && point == NULL)
+        return false;
+    struct slice *names = TASK_ARRAY(task, struct slice, count);
+    for (int32_t i = 0; i < count; i++)
+        names[i] = topics[i]->name;
+    (void)queue_marks_tell(task, (struct marks_scope){SLICE_NULL, names, count, SLICE("all")});
+    struct progress progress;
+    progress_gather(task, topics, count, false, &progress);
+    bool done = fail_over(task, topics, count, how, point, &progress);
+    progress_deinit(&progress);
+    return done;
 }
