@@ -52,6 +52,23 @@ static bool begin(struct worker *w)
     return task_begin(&w->task, slice_from_text(w->workers->name)) && !w->workers->ended;
 }
 
+static bool coordinates(const struct mirror_task *task)
+{
+    FOR_EACH (slot, task->img->slots, COORDINATOR_SLOTS)
+        if (slot->node_id == task->parts->self->id)
+            return true;
+    return false;
+}
+
+/* A coordinator works only with the lease. Without it, the metadata may be old: after a start, it
+ * even gives this node the slots of its former process, and the groups as they were some time ago.
+ * Other nodes have nothing to copy, and a promotion waits for their round, too. */
+static bool begin_if_current(struct worker *w)
+{
+    bool has_lease = self_has_lease(w->workers->parts->self);
+    return begin(w) && (has_lease || !coordinates(&w->task));
+}
+
 static void end(struct worker *w)
 {
     task_end(&w->task);
@@ -83,12 +100,10 @@ static void arrivals_forget(struct mirror_workers *c, const struct gate_group *g
 static bool offsets_round(struct mirror_workers *c, int64_t began_ms)
 {
     struct mirror_task *task = &c->offsets.task;
-    bool waits = false, coordinates = false;
+    bool waits = false;
     size_t count;
     if (!pair_uses_source(pair_role(task->img, task->mirror)))
         return false;
-    FOR_EACH (slot, task->img->slots, COORDINATOR_SLOTS)
-        coordinates = coordinates || slot->node_id == c->parts->self->id;
     mutex_lock(&c->lock);
     struct gate_group *groups = gate_list(&c->gate, began_ms, &task->arena, &count);
     mutex_unlock(&c->lock);
@@ -96,7 +111,7 @@ static bool offsets_round(struct mirror_workers *c, int64_t began_ms)
     bool *was_open = TASK_ARRAY(task, bool, count);
     for (size_t i = 0; i < count; i++)
         was_open[i] = groups[i].open;
-    bool whole = !coordinates || offsets_copy(task, groups, count);
+    bool whole = !coordinates(task) || offsets_copy(task, groups, count);
     mutex_lock(&c->lock);
     c->offsets_ms = whole ? began_ms : c->offsets_ms;
     for (size_t i = 0; i < count; i++) {
@@ -113,7 +128,7 @@ static void offsets_run(void *arg)
     struct mirror_workers *c = arg;
     for (int64_t due_ms = 0; !rest_for(&c->offsets.rest, MAX(due_ms - clock_monotonic_ms(), 0));) {
         int64_t began_ms = clock_monotonic_ms();
-        bool works = begin(&c->offsets);
+        bool works = begin_if_current(&c->offsets);
         if (works)
             failover_point_pass_starts(&c->offsets.task);
         bool waits = works && copies_groups(c->offsets.task.mirror) && offsets_round(c, began_ms);
@@ -263,7 +278,7 @@ static void schemas_run(void *arg)
     struct mirror_workers *c = arg;
     struct worker *w = &c->schemas;
     for (int64_t pause_ms = LOOK_MS; !rest_for(&w->rest, pause_ms);) {
-        bool works = begin(w) && w->task.img->slots[0].node_id == c->parts->self->id;
+        bool works = begin_if_current(w) && w->task.img->slots[0].node_id == c->parts->self->id;
         pause_ms = works ? schemas_follow(&w->task) : OFFSETS_MS;
         publish(w, "schemas");
     }
