@@ -16,6 +16,7 @@ enum ledger_kind {
     LEDGER_BACK = 'b',     /* of a topic's name: `mirror back` writes to the source */
     LEDGER_QUEUE = 'Q',    /* of a share group: its epoch here, as long as no member has come */
     LEDGER_MEMBERS = 'M',  /* of a group: its members here are from before a failback */
+    LEDGER_DELETED = 'D',  /* of a group: a failback has deleted offsets of it with a topic */
     LEDGER_START = 'S',    /* of a share-partition: see queue_marks.h */
     LEDGER_GROUP = 'G',    /* of a group: a hash of the settings that were copied last */
     LEDGER_TIER = 'T',     /* of a topic's name: likewise, for the settings of its tier */

@@ -108,7 +108,9 @@ bool offsets_may_be_there(const struct services *parts, const struct image *img,
         return false;
     if (queue_follows(parts, img, mirror, group))
         return true;
-    if (offsets_are_ours(parts, group, false))
+    /* A group that has lost offsets with their topic is like a new one. */
+    bool has_lost = !slice_is_null(ledger_find(img, mirror, LEDGER_DELETED, group));
+    if (!has_lost && offsets_are_ours(parts, group, false))
         return offsets_kinds(parts, img, mirror, group) == HAS_COPIED;
     return !only_copied || (offsets_kinds(parts, img, mirror, group) & HAS_COPIED) != 0;
 }
@@ -457,6 +459,30 @@ bool offsets_hand_over(struct mirror_task *task, const struct image_topic **topi
            (read || task_problem(task, "The offsets of the groups cannot be read."));
 }
 
+bool offsets_note_deleted(struct mirror_task *task, const struct image_topic **topics,
+                          int32_t count)
+{
+    struct handing h = {0};
+    int rows_count;
+    const struct image_share *rows = image_shares(task->img, &rows_count);
+    if (count == 0 || !task_copies(task, "groups"))
+        return true;
+    FOR_EACH (topic, topics, count)
+        map_put(&h.topics, (*topic)->name, &h);
+    bool read = quorum_each_offset(task->parts->quorum, reader_note, &h) == 0;
+    FOR_EACH (row, rows, rows_count) {
+        const struct image_topic *topic = image_find_topic_by_id(task->img, row->topic_id);
+        if (topic != NULL && map_find(&h.topics, topic->name) != NULL)
+            map_put(&h.groups, row->group, &h);
+    }
+    MAP_FOR_EACH (entry, &h.groups)
+        ledger_put(task, LEDGER_DELETED, entry->key, SLICE("true"));
+    map_deinit(&h.topics);
+    map_deinit(&h.groups);
+    return task_wait(task) &&
+           (read || task_problem(task, "The offsets of the groups cannot be read."));
+}
+
 /* Returns true if the group has members from before a failback, or had them until now. What they
  * have committed last is handed over, too. */
 static bool former_members_end(struct mirror_task *task, struct slice id)
@@ -577,6 +603,8 @@ static void gate_decide(struct round *r, struct gate_group *waiting, size_t coun
         if (reason != NULL)
             task_note(r->task, "Group " SLICE_FMT " waits to join here, because %s.",
                       SLICE_ARG(waiting[i].id), reason);
+        else if (!slice_is_null(ledger_get(r->task, LEDGER_DELETED, waiting[i].id)))
+            ledger_put(r->task, LEDGER_DELETED, waiting[i].id, SLICE_NULL);
     }
 }
 

@@ -27,3 +27,7 @@ bool offsets_may_be_there(const struct services *parts, const struct image *img,
  * `expels`, the present members of their groups will have to join again. */
 bool offsets_hand_over(struct mirror_task *task, const struct image_topic **topics, int32_t count,
                        bool expels);
+/* Call it before these topics are deleted to be copied anew. Their groups and queues then wait at
+ * the gate once, whatever else they have read. */
+bool offsets_note_deleted(struct mirror_task *task, const struct image_topic **topics,
+                          int32_t count);

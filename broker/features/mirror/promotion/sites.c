@@ -508,6 +508,24 @@ static void set_aside(struct mirror_task *task, const struct image_topic *topic)
     task_submit(task, COMMAND(delete_and_keep, &c), "set aside topic", topic->name);
 }
 
+/* Deletes the topics that are copied anew. */
+static bool all_set_aside(struct turning *t, const struct cut_plan *plans)
+{
+    const struct image_topic **topics =
+        TASK_ARRAY(t->task, const struct image_topic *, t->namesakes_count + t->count);
+    int32_t count = 0;
+    FOR_EACH (topic, t->namesakes, t->namesakes_count)
+        topics[count++] = *topic;
+    for (int32_t i = 0; i < t->count; i++)
+        if (plans[i].anew)
+            topics[count++] = t->pairs[i].ours;
+    if (!offsets_note_deleted(t->task, topics, count))
+        return false;
+    FOR_EACH (topic, topics, count)
+        set_aside(t->task, *topic);
+    return task_wait(t->task);
+}
+
 static bool follow(struct turning *t)
 {
     struct mirror_task *task = t->task;
@@ -515,19 +533,15 @@ static bool follow(struct turning *t)
     struct command_mirrored *ends = TASK_ARRAY(task, struct command_mirrored, t->count);
     struct command_mirrored *kept = TASK_ARRAY(task, struct command_mirrored, t->count);
     int32_t count = 0, cut = 0;
-    if (plans == NULL || !state_hand_over(t, t->turn->topics, t->count))
+    if (plans == NULL || !state_hand_over(t, t->turn->topics, t->count) || !all_set_aside(t, plans))
         return false;
-    FOR_EACH (topic, t->namesakes, t->namesakes_count)
-        set_aside(task, *topic);
     for (int32_t i = 0; i < t->count; i++) {
-        if (plans[i].anew)
-            set_aside(task, t->pairs[i].ours);
-        else if (t->pairs[i].step == STEP_FOLLOW)
+        if (!plans[i].anew && t->pairs[i].step == STEP_FOLLOW)
             ends[count++] = plans[i].ends;
         if (plans[i].removed > 0)
             kept[cut++] = plans[i].kept;
     }
-    if (!task_wait(task) || !queue_starts_lower(task, kept, cut, NULL))
+    if (!queue_starts_lower(task, kept, cut, NULL))
         return false;
     states_change(task, NULL, count,
                   (struct change_mirrored){.from = MIRROR_BIT(MIRROR_SEALED),
