@@ -38,7 +38,8 @@ class Site:
         self.name, self.plan, self.story = place.name, own, story.of(place.name)
         self.cluster = Cluster(own, programs, self.story, place)
         self.harms, self.watch = Harms(self.cluster), Watch(self.cluster)
-        self.brokers = {n: (place.address(n), BROKER_PORT) for n in range(1, own.nodes + 1)}
+        self.brokers = {n: (place.address(n), BROKER_PORT) for n in range(1, own.nodes + 1)
+                        if n not in own.controllers}
         self.rng = random.Random(f"{plan.seed} {self.name}")
         self._known_strays: set[Path] = set()
         # What the model expects here.
