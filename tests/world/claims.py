@@ -130,3 +130,10 @@ def contradictions(known: Known, said: Said) -> Iterator[str]:
     for command, (status, output) in said.commands.items():
         if wrong := list(_of_command(known, command, status, output)):
             yield f"`millrace {command}` {', and '.join(wrong)}:\n{output}"
+
+
+def may_get_equal(verified: str, rotten: set[int]) -> bool:
+    """The balancer may be moving a replica, which cannot be compared before it has everything. And
+    a bit that the world has flipped may still wait for its repair. No other difference may end."""
+    damaged = map(int, re.findall(r"the replica on broker (\d+) is damaged", verified))
+    return f" {sum(node in rotten for node in damaged)} different" in verified

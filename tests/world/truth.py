@@ -1,7 +1,8 @@
 """Compares what `cluster status`, `doctor` and the probes say with what the world knows."""
 import time
 
-from claims import COMMANDS, STATUS, TOLD_S, Known, Said, contradictions, promise_of, tells_of_loss
+from claims import (COMMANDS, STATUS, TOLD_S, Known, Said, contradictions, may_get_equal,
+                    promise_of, tells_of_loss)
 from harms import describe, failing_syncs, loses_one_in, slow_sync_ns
 from nodes import Cluster, Node
 from story import Harm, Partition
@@ -113,7 +114,7 @@ def check_all_well(cluster: Cluster) -> None:
     if not until(lambda: is_content("cluster", "status") and is_content("doctor"),
                  FORGOTTEN_S, 2.5):
         cluster.story.find("truth", f"all is well, but {said[-1]}")
-    # The balancer may be moving a replica, which cannot be compared before it has everything.
-    if not until(lambda: is_content("cluster", "verify") or " 0 different" not in said[-1],
+    rotten = {harm.node for harm in cluster.story.harms if harm.kind == "rot"}
+    if not until(lambda: is_content("cluster", "verify") or not may_get_equal(said[-1], rotten),
                  FORGOTTEN_S) or "has status 0" not in said[-1]:
         cluster.story.find("replicas-differ", said[-1])

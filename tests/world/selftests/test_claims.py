@@ -3,7 +3,8 @@ from dataclasses import replace
 
 import pytest
 
-from claims import DOCTOR, STATUS, Known, Said, contradictions, promise_of, tells_of_loss
+from claims import (DOCTOR, STATUS, Known, Said, contradictions, may_get_equal, promise_of,
+                    tells_of_loss)
 from plan import PASSING, draw_usual
 
 PLAN = replace(draw_usual(1), hardware="cloud", disks=1)
@@ -74,3 +75,11 @@ def test_no_kind_of_harm_excuses_these_reports(said: Said, finding: str) -> None
 ])
 def test_only_an_error_that_costs_something_must_be_reported(line, is_loss):
     assert tells_of_loss(f"0 INFO node: started\n{line}\n") == is_loss
+
+
+@pytest.mark.parametrize("rotten, different, waits", [({3}, 1, True), ({2}, 1, False),
+                                                      (set(), 1, False), ({3}, 2, False)])
+def test_of_all_differences_only_a_flipped_bit_may_wait_for_its_repair(rotten, different, waits):
+    said = ("t-2: the replica on broker 3 is damaged, first at offset 49.\n\n"
+            f"9 partitions, 162 kB read: 7 equal, {different} different, 0 not fully compared")
+    assert may_get_equal(said, rotten) == waits
