@@ -263,7 +263,10 @@ static int disk_direct(void *arg, struct fs_file file, bool on)
 static int disk_reserve(void *arg, struct fs_file file, int64_t size)
 {
     struct disk *d = arg;
-    return d->below->reserve(d->below->arg, file, size);
+    int err = d->below->reserve(d->below->arg, file, size);
+    if (fs_is_full(err)) /* not for the meter: there may be much room, only less than `size` */
+        atomic_store(&d->lacked_room, true);
+    return err;
 }
 
 static int64_t disk_size(void *arg, struct fs_file file)

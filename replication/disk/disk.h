@@ -27,6 +27,7 @@ struct disk {
     struct work_queue *freer;
     atomic_int files_to_free; /* in that queue */
     atomic_int denials;       /* how many calls have failed with fs_is_denied() */
+    atomic_bool lacked_room;  /* blocks could not be reserved; its reader clears it */
     atomic_bool broken; /* a sync has failed, or the device has: the page cache may be wrong */
 };
 

@@ -129,7 +129,8 @@ void background_run(void *arg)
             chores |= CHORE_RETENTION;
         }
         FOR_EACH (dir, rs->dirs, rs->dirs_count) {
-            bool unwell = dir->suspect || dir->full || dir->failed || dir->outage.troubled;
+            bool unwell = dir->suspect || dir->full || dir->disk.lacked_room || dir->failed ||
+                          dir->outage.troubled;
             if (asked)
                 atomic_store(&dir->changed, true);
             keeper_ask(dir, chores | (unwell ? CHORE_CHECK : 0));

@@ -382,7 +382,8 @@ void reserve_give(struct replicas *rs, int dir);
 /* A write failed, maybe because the disk is full. Returns true if the reserve was freed now, so
  * that the write should be tried again. */
 bool reserve_help(struct replicas *rs, int dir) MUST_CHECK;
-/* Called periodically: creates the reserve again if there is room. */
+/* Called periodically. Does reserve_help() if a preallocation has met a full disk, and
+ * creates the reserve again if there is room. */
 void reserve_tick(struct log_dir *dir);
 
 /* checkpoints.c */

@@ -119,6 +119,8 @@ bool reserve_help(struct replicas *rs, int index)
 
 void reserve_tick(struct log_dir *dir)
 {
+    if (atomic_exchange(&dir->disk.lacked_room, false))
+        (void)!reserve_help(dir->owner, (int)(dir - dir->owner->dirs));
     if (!atomic_load(&dir->full) || !may_append(dir->owner, dir))
         return;
     hold(dir->owner->fs, dir->path, dir->owner->options.reserve_bytes);

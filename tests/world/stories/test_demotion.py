@@ -331,6 +331,18 @@ def test_a_node_with_a_full_disk_keeps_its_other_roles_while_all_disks_hang(make
     assert cluster.partition("good", node=other).leader == node
 
 
+@pytest.mark.parametrize("free_mib, is_full", [(8, True), (100, False)])
+def test_a_disk_is_full_also_if_no_append_has_met_its_end(cluster, free_mib, is_full):
+    """Only the preallocation of a large segment fails."""
+    node, _ = plain_brokers(cluster)
+    disk = cluster.disk(node)
+    disk.capacity_bytes = disk.used_bytes + (free_mib << 20)
+    cluster.create_on("t", [node], min_insync_replicas="1", preallocate="true")
+    time.sleep(CALM_S)
+    assert "could not preallocate" in cluster.log(node)
+    assert bool(logged(cluster, f"{DEMOTED}.* is full")) == is_full
+
+
 def test_a_node_returns_later_the_second_time(cluster):
     node, _ = plain_brokers(cluster)
 
