@@ -1,7 +1,10 @@
 /* Events from images, their queue, and the limits of their table. */
 #include "tests/unit/coord/metadata/metadata_kit.h"
 
+#include <fcntl.h>
+#include <sqlite3.h>
 #include <stdio.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -288,6 +291,20 @@ KIT_TEST(each_state_of_a_mirrored_topic_is_recorded_however_short)
         assert_true(slice_equals_text(row->details, STEPS[i].details));
         assert_true(slice_equals_text(row->reason, STEPS[i].reason));
     }
+}
+
+KIT_TEST(what_sqlite_maps_for_writing_has_all_its_blocks)
+{
+    enum { BYTES = 32 << 10 };
+    struct stat file;
+    sqlite3_vfs *vfs = sqlite3_vfs_find("unix");
+    __typeof__(&mmap) map = (__typeof__(&mmap))vfs->xGetSystemCall(vfs, "mmap");
+    int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    assert_int_equal(ftruncate(fd, BYTES), 0);
+    assert_int_equal(munmap(map(NULL, BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, fd, 0), BYTES), 0);
+    assert_int_equal(fstat(fd, &file), 0);
+    assert_true(file.st_blocks * 512 >= BYTES);
+    close(fd);
 }
 
 int main(void)
