@@ -106,6 +106,19 @@ def test_a_full_disk_refuses_and_recovers_by_itself(powered):
     load.check(cluster.bootstrap())
 
 
+def test_a_segment_that_is_too_large_to_preallocate_takes_no_room(powered):
+    """When ext4 cannot give a file all blocks that are asked for, it gives all that it has."""
+    cluster, _ = powered
+    plain = create_on(cluster, 1, "plain")
+    cluster.create_on("large", [1], min_insync_replicas="1", preallocate="true")
+    until(lambda: "could not preallocate" in cluster.log(1), what="the preallocation's failure")
+    segment, = cluster.data(1).glob("large-0/*.log")
+    assert segment.stat().st_blocks == 0
+    for topic in ("large", plain):
+        until(lambda name=topic: write(cluster, 1, name, 500000) == 0, what="a record taken")
+    assert "is full" not in cluster.log(1)
+
+
 def test_a_disk_that_filled_while_the_store_was_gone_empties_itself(tmp_path):
     """The cache is full, too, and gives way."""
     settings = tier_settings(tmp_path / "store") | {"remote_storage_object_bytes": 1 << 20,

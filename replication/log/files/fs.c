@@ -170,9 +170,18 @@ static int real_direct(void *arg, struct fs_file file, bool on)
     return fcntl(file.fd, F_SETFL, on ? O_DIRECT : 0) == 0 ? 0 : -errno;
 }
 
+/* If ext4 has too few blocks, it gives the file all that it has, and the disk is full for everyone
+ * else. So the room is checked first, where the file system tells its size. */
 static int real_reserve(void *arg, struct fs_file file, int64_t size)
 {
+    struct stat st;
+    struct statvfs disk;
     (void)arg;
+    if (fstat(file.fd, &st) != 0 || fstatvfs(file.fd, &disk) != 0)
+        return -errno;
+    int64_t lacking_bytes = size - st.st_blocks * S_BLKSIZE;
+    if (disk.f_blocks > 0 && lacking_bytes > (int64_t)(disk.f_bavail * disk.f_frsize))
+        return -ENOSPC;
     return fallocate(file.fd, FALLOC_FL_KEEP_SIZE, 0, size) == 0 ? 0 : -errno;
 }
 

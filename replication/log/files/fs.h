@@ -56,7 +56,7 @@ struct fs {
      * without. */
     int (*direct)(void *arg, struct fs_file file, bool on);
     /* Reserves disk blocks for [0, size). The file's size does not change. truncate() to that size
-     * frees the blocks after it. */
+     * frees the blocks after it. A call that fails may have taken some. */
     int (*reserve)(void *arg, struct fs_file file, int64_t size);
     int (*truncate)(void *arg, struct fs_file file, int64_t size);
     /* fdatasync. After an error the file's unsynced bytes may be lost, so syncing again proves

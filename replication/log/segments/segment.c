@@ -281,6 +281,8 @@ int segment_reserve(struct segment *seg, int64_t size)
     if (err != 0)
         return err;
     err = seg->fs->reserve(seg->fs->arg, seg->log.file, size);
+    if (err != 0) /* frees what the call has taken */
+        (void)!seg->fs->truncate(seg->fs->arg, seg->log.file, seg->size);
     segment_release(seg);
     return err;
 }

@@ -223,6 +223,25 @@ LOG_TEST(preallocated_blocks_are_taken_at_once_and_given_back)
     log_close(log);
 }
 
+/* As ext4 does at a quota, or if another writer takes the room meanwhile. */
+static int reserve_half(void *arg, struct fs_file file, int64_t size)
+{
+    int err = fs_real.reserve(arg, file, size / 2);
+    return err != 0 ? err : -EDQUOT;
+}
+
+LOG_TEST(a_preallocation_that_fails_halfway_keeps_no_blocks)
+{
+    struct log_config config = log_config_default();
+    config.segment_bytes = 1 << 20;
+    config.preallocate = true;
+    faults.fs.reserve = reserve_half;
+    struct log *log = open_new(&config);
+    assert_true(disk_bytes(0) < 1 << 16);
+    append(log, 1, 0);
+    log_close(log);
+}
+
 LOG_TEST(an_unawaited_flush_is_due_by_messages_time_and_full_segments)
 {
     struct log_config config = small_segments();

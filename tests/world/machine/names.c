@@ -253,10 +253,8 @@ int utimensat(int folder_fd, const char *name, const struct timespec times[2], i
     return touch(rc != 0 ? -1 : REAL(fstatat64)(folder_fd, name, &st, flags), &st, times);
 }
 
-int statvfs64(const char *path, struct statvfs64 *out)
+static int describe_room(int rc, const struct disk *disk, struct statvfs64 *out)
 {
-    const struct disk *disk = disk_at(path);
-    int rc = REAL(statvfs64)(path, out);
     if (rc != 0 || disk == NULL)
         return rc;
     out->f_bsize = out->f_frsize = PAGE_BYTES;
@@ -265,4 +263,16 @@ int statvfs64(const char *path, struct statvfs64 *out)
         (fsblkcnt64_t)MAX(0, disk->capacity_bytes - disk->used_bytes) / PAGE_BYTES;
     out->f_files = out->f_ffree = out->f_favail = FILES_MAX;
     return 0;
+}
+
+int statvfs64(const char *path, struct statvfs64 *out)
+{
+    const struct disk *disk = disk_at(path);
+    return describe_room(REAL(statvfs64)(path, out), disk, out);
+}
+
+int fstatvfs64(int fd, struct statvfs64 *out)
+{
+    const struct file *file = descriptor_of(fd)->file;
+    return describe_room(REAL(fstatvfs64)(fd, out), file != NULL ? disk_of(file) : NULL, out);
 }
