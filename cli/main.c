@@ -5,6 +5,7 @@
 #include "cli/cli.h"
 #include "cli/kafka_tools/kafka_names.h"
 #include "cli/node/storage_command.h"
+#include "coord/database/mapped_files.h"
 #include "coord/database/query.h"
 #include "proto/base/check.h"
 #include "proto/base/log_format.h"
@@ -14,6 +15,7 @@ int main(int argc, char **argv)
 {
     /* A command may end while another thread still uses OpenSSL, so exit() must not free it. */
     CHECK(OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) == 1);
+    mapped_files_allocate();
     if (argc == 2 && strcmp(argv[0], QUERY_PROGRAM) == 0)
         query_serve(argv[1], config_may_be_secret);
     if (argc > 0 && storage_command_is(argv[0]))

@@ -9,7 +9,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "coord/database/mapped_files.h"
 #include "proto/base/logging.h"
 
 #define ROOM_WAIT_MS   100 /* between two checks of a full disk */
@@ -171,7 +170,6 @@ int database_open(const char *path, void (*disk_full)(void *arg), void *arg, str
                                     * find it full. */
                                    "PRAGMA cache_spill=OFF;";
     *out = NULL;
-    mapped_files_allocate();
     remove_files(path);
     if (create_private(path) != 0)
         return -EIO;

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "coord/database/mapped_files.h"
 #include "proto/base/ids.h"
 #include "proto/base/logging.h"
 #include "proto/base/map.h"
@@ -53,7 +52,6 @@ struct events_table {
 struct events_table *events_table_new(const char *dir, int64_t rows_max, int64_t bytes_max)
 {
     struct events_table *t = mem_zalloc(sizeof(*t));
-    mapped_files_allocate();
     snprintf(t->path, sizeof(t->path), "%s/" EVENTS_FILE, dir);
     t->rows_max = rows_max;
     t->bytes_max = bytes_max;

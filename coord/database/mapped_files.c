@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <pthread.h>
 #include <sqlite3.h>
 #include <sys/mman.h>
 
@@ -17,14 +16,8 @@ static void *allocate_and_map(void *at, size_t size, int rights, int flags, int 
     return mmap(at, size, rights, flags, fd, position);
 }
 
-static void replace_mmap(void)
+void mapped_files_allocate(void)
 {
     sqlite3_vfs *vfs = sqlite3_vfs_find("unix");
     (void)vfs->xSetSystemCall(vfs, "mmap", (sqlite3_syscall_ptr)allocate_and_map);
-}
-
-void mapped_files_allocate(void)
-{
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
-    pthread_once(&once, replace_mmap);
 }

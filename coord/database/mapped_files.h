@@ -6,5 +6,5 @@
 #pragma once
 
 /* From now on, SQLite allocates all blocks that it maps for writing, or its call fails. This holds
- * for the whole process. Call it before a database is opened; further calls do nothing. */
+ * for the whole process. Call it before a database is opened. */
 void mapped_files_allocate(void);

@@ -119,6 +119,26 @@ def test_a_segment_that_is_too_large_to_preallocate_takes_no_room(powered):
     assert "is full" not in cluster.log(1)
 
 
+def test_a_command_reads_a_stopped_nodes_full_disk_or_says_that_it_cannot(tmp_path):
+    """With blocks of 1 KiB, the file that SQLite maps can have holes."""
+    cluster, statuses = Production(tmp_path / "cluster"), set()
+    with contextlib.ExitStack() as undo:
+        disk = Disk(tmp_path / "disk.img", cluster.data(1), 80, block_bytes=1024)
+        undo.callback(disk.unmount)
+        undo.callback(cluster.end)
+        cluster.up(1).stop(1)
+        for left_kib in range(1, 48):
+            for index in cluster.data(1).glob("quorum/*-shm"):
+                index.unlink()
+            disk.fill(left_kib << 10)
+            done = run_program("cluster", "sql", cluster.data(1).parent / "server.properties",
+                               "SELECT 6 * 7")
+            assert "42" in done.stdout or "cannot read" in done.stderr, done
+            statuses.add(done.returncode)
+            disk.make_room()
+    assert statuses == {0, 1}
+
+
 def test_a_disk_that_filled_while_the_store_was_gone_empties_itself(tmp_path):
     """The cache is full, too, and gives way."""
     settings = tier_settings(tmp_path / "store") | {"remote_storage_object_bytes": 1 << 20,

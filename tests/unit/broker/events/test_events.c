@@ -10,6 +10,7 @@
 
 #include "broker/observe/events/events.h"
 #include "broker/observe/events/from_images.h"
+#include "coord/database/mapped_files.h"
 #include "coord/image/demotion.h"
 #include "coord/image/image_mirrors.h"
 #include "proto/base/logging.h"
@@ -297,6 +298,7 @@ KIT_TEST(what_sqlite_maps_for_writing_has_all_its_blocks)
 {
     enum { BYTES = 32 << 10 };
     struct stat file;
+    mapped_files_allocate();
     sqlite3_vfs *vfs = sqlite3_vfs_find("unix");
     __typeof__(&mmap) map = (__typeof__(&mmap))vfs->xGetSystemCall(vfs, "mmap");
     int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
