@@ -439,8 +439,8 @@ static bool group_hand_over(struct mirror_task *task, const struct map *topics, 
     return true;
 }
 
-bool offsets_hand_over(struct mirror_task *task, const struct image_topic **topics, int32_t count,
-                       bool expels)
+static bool groups_hand_over(struct mirror_task *task, const struct image_topic **topics,
+                             int32_t count, bool expels)
 {
     struct handing h = {0};
     FOR_EACH (topic, topics, task_copies(task, "groups") ? count : 0)
@@ -457,6 +457,15 @@ bool offsets_hand_over(struct mirror_task *task, const struct image_topic **topi
     map_deinit(&h.groups);
     return task_wait(task) &&
            (read || task_problem(task, "The offsets of the groups cannot be read."));
+}
+
+bool offsets_hand_over(struct mirror_task *task, const struct image_topic **topics, int32_t count,
+                       bool expels)
+{
+    struct groups_step step = {0};
+    while (task_step_is_due(task, &step))
+        step.done = groups_hand_over(task, topics, count, expels);
+    return step.done;
 }
 
 bool offsets_note_deleted(struct mirror_task *task, const struct image_topic **topics,

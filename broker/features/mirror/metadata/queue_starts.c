@@ -476,8 +476,8 @@ static void group_lower(struct mirror_task *task, const struct image_share *rows
         task_submit(task, COMMAND(put_shares, &c), "set back share group", c.group);
 }
 
-bool queue_starts_lower(struct mirror_task *task, const struct command_mirrored *ends,
-                        int32_t count, const struct mirror_facts_response *point)
+static bool groups_lower(struct mirror_task *task, const struct command_mirrored *ends,
+                         int32_t count, const struct mirror_facts_response *point)
 {
     int all, some = 0;
     const struct image_share *rows = image_shares(task->img, &all);
@@ -499,4 +499,13 @@ bool queue_starts_lower(struct mirror_task *task, const struct command_mirrored 
     }
     map_deinit(&by_id);
     return task_wait(task);
+}
+
+bool queue_starts_lower(struct mirror_task *task, const struct command_mirrored *ends,
+                        int32_t count, const struct mirror_facts_response *point)
+{
+    struct groups_step step = {0};
+    while (task_step_is_due(task, &step))
+        step.done = groups_lower(task, ends, count, point);
+    return step.done;
 }

@@ -482,15 +482,21 @@ bool failover_point_restore_offsets(struct mirror_task *task,
         if (g != NULL)
             vec_push(&g->offsets, row);
     }
+    struct groups_step step = {0};
+    while (task_step_is_due(task, &step)) {
+        MAP_FOR_EACH (entry, &r.groups) {
+            const struct restored *g = entry->value;
+            if (read && !g->stays)
+                group_restore(task, g);
+        }
+        step.done = task_wait(task);
+    }
     MAP_FOR_EACH (entry, &r.groups) {
         struct restored *g = entry->value;
-        if (read && !g->stays)
-            group_restore(task, g);
         vec_deinit(&g->offsets);
         vec_deinit(&g->removed);
     }
     map_deinit(&r.topics);
     map_deinit(&r.groups);
-    return task_wait(task) &&
-           (read || task_problem(task, "The offsets of the groups cannot be read."));
+    return step.done && (read || task_problem(task, "The offsets of the groups cannot be read."));
 }

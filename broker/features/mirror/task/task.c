@@ -497,3 +497,18 @@ bool task_wait(struct mirror_task *task)
     task->refused = false;
     return !refused;
 }
+
+bool task_step_is_due(struct mirror_task *task, struct groups_step *step)
+{
+    if (step->img == NULL) {
+        if (!task_wait(task)) /* earlier commands are not repeated */
+            return false;
+        step->said = task->findings.count;
+    } else if (step->done || !task_refresh(task) ||
+               memcmp(step->img->slots, task->img->slots, sizeof(task->img->slots)) == 0) {
+        return false;
+    }
+    task->findings.count = step->said;
+    step->img = task->img;
+    return true;
+}

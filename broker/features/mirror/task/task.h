@@ -135,3 +135,15 @@ void task_submit(struct mirror_task *task, struct buffer *command, const char *w
                  struct slice name);
 /* Waits for all commands. Returns false if one has failed since the last call. */
 bool task_wait(struct mirror_task *task);
+
+/* Commands for a group are refused if its coordinator has changed since the task's image. A step
+ * that changes the groups of all coordinators is therefore run in a loop, until it is done or has
+ * failed without such a change. It must wait for its commands, and bear being repeated. */
+struct groups_step {
+    bool done;
+    /* private */
+    const struct image *img;
+    size_t said;
+};
+
+bool task_step_is_due(struct mirror_task *task, struct groups_step *step);
