@@ -273,6 +273,8 @@ def lack_told(text: str, asked_at: float, writes: list[Write], loss: Loss,
         gone_back = number(topic, r"goes back by (\d+)", text)
         is_unknown = f"not known what topic {topic} lacks" in text or not told and is_folded(
             "(not known what topic|that the source was known to have)", text)
+        is_unknown |= gone_back == 0 and (f"not known how far topic {topic} goes" in text
+                                          or is_folded("not known how far topic", text))
         if gone_back is not None and len(old) > count + gone_back and not is_unknown:
             yield Finding("count", f"the failover lost {len(old)} batches of {topic}, the first "
                           f"{asked_at - old[0].acked_at:.1f} s old, and said:\n{text}")

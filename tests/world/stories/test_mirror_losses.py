@@ -220,6 +220,7 @@ def test_a_partition_without_a_leader_holds_up_no_failover(request, named):
     said = run(west, "mirror", "failover", "east", *named, "--consistent", "--yes")
     assert f"Topic in {UNCHECKED}" not in said
     assert (f"Topic other {UNCHECKED}" in said) == (not named)
+    assert re.findall("not known how far topic (.*) goes back", said) == ["other"] * (not named)
 
 
 def delete_below(site, offset):

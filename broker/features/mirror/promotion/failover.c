@@ -129,14 +129,19 @@ static bool totals_tell(struct mirror_task *task, const struct mirror_facts_resp
     }
     for (int32_t at = 0; at < p->cut_count; at++) {
         int64_t removed = 0;
+        bool uncounted = false;
         for (int32_t i = 0; i < p->ends[at].ends_count; i++) {
             const struct mirror_progress_partition *here =
                 progress_find(&progress, p->cut[at]->id, i);
-            sum->uncounted = sum->uncounted || here == NULL;
+            uncounted = uncounted || here == NULL;
             removed += here != NULL ? MAX(here->end - p->ends[at].ends[i].offset, 0) : 0;
         }
         sum->removed += removed;
-        if (removed > 0)
+        sum->uncounted = sum->uncounted || uncounted;
+        if (uncounted)
+            task_note(task, "It is not known how far topic " SLICE_FMT " goes back.",
+                      SLICE_ARG(p->cut[at]->name));
+        else if (removed > 0)
             task_note(task, "Topic " SLICE_FMT " goes back by %lld offsets, which are set aside.",
                       SLICE_ARG(p->cut[at]->name), (long long)removed);
     }
@@ -235,9 +240,10 @@ static bool fail_over(struct mirror_task *task, const struct image_topic **topic
         (p.losses.removed > 0 || p.losses.uncounted))
         return task_problem(task,
                             "The failover point was %lld ms old when the source last answered, and "
-                            "%lld copied offsets would be set aside. Fail over without "
+                            "%s%lld copied offsets would be set aside. Fail over without "
                             "--consistent, or allow that with --max-age.",
-                            (long long)p.age_ms, (long long)p.losses.removed);
+                            (long long)p.age_ms, p.losses.uncounted ? "at least " : "",
+                            (long long)p.losses.removed);
     if (!schemas_before_failover(task, topics, count, how.dry))
         return false;
     if (how.dry)
