@@ -1,4 +1,5 @@
-cmake_minimum_required(VERSION 3.20)
+# deploy/ builds with the tools of Debian 12 and later, so the lower end is theirs.
+cmake_minimum_required(VERSION 3.25...4.4)
 project(millrace VERSION 0.4.0 LANGUAGES C)
 include(GNUInstallDirs)
 
@@ -12,7 +13,7 @@ if(NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE RelWithDebInfo)
 endif()
 
-set(CMAKE_C_STANDARD 17)
+set(CMAKE_C_STANDARD 23)
 set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS OFF)
 # Lines and functions are enough for a backtrace or a profile, and are quicker to compile.

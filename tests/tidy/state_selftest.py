@@ -25,7 +25,7 @@ def compile_with(path, row):
         changed = pathlib.Path(folder, path)
         changed.parent.mkdir(parents=True)
         changed.write_text(f"{head}{row}\n{undef}{rest}")
-        return subprocess.run([sys.argv[1], "-std=c17", "-D_GNU_SOURCE", "-fsyntax-only",
+        return subprocess.run([sys.argv[1], "-std=c23", "-D_GNU_SOURCE", "-fsyntax-only",
                                "-I", folder, "-I", ROOT, ROOT / "broker/state.c"],
                               capture_output=True, text=True, check=False)
 
