@@ -587,6 +587,14 @@ def run_tool(tree, tool, arguments, files, pattern):
         yield tool, 0, (done.stdout + done.stderr).strip()[:500]
 
 
+def python_tool(name):
+    """Returns its path in an environment that has requirements.txt."""
+    here = os.path.dirname(os.path.abspath(__file__))
+    made = subprocess.run([f"{here}/../lib/venv", f"{here}/requirements.txt"], check=True,
+                          stdout=subprocess.PIPE, text=True)
+    return os.path.join(os.path.dirname(made.stdout), name)
+
+
 def on_debian_12():
     with open("/etc/os-release", encoding="utf-8") as f:
         return "VERSION_CODENAME=bookworm\n" in f.readlines()
@@ -612,7 +620,8 @@ def shell(tree):
 @check
 def python(tree):
     """Python passes pyflakes."""
-    yield from run_tool(tree, "pyflakes3", [], tree.python_files(), r"(.+?):(\d+):\d+:? (.*)")
+    yield from run_tool(tree, python_tool("pyflakes"), [], tree.python_files(),
+                        r"(.+?):(\d+):\d+:? (.*)")
 
 
 @check
@@ -620,9 +629,10 @@ def python_types(tree):
     """Python outside of tests/ has type annotations, and passes mypy."""
     # The examples need their libraries for that, so tests/examples/lint runs their mypy.
     sources = [f for f in tree.python_files() if not f.startswith(("tests/", "examples/"))]
-    yield from run_tool(tree, "mypy", ["--disallow-untyped-defs", "--scripts-are-modules",
-                                       f"--cache-dir={os.devnull}"],
-                        sources, r"(.+?):(\d+): error: (.*)")
+    # They are part of the build and of deploy/, which also run on Debian 12.
+    options = ["--python-version=3.11", "--disallow-untyped-defs", "--scripts-are-modules",
+               f"--cache-dir={os.devnull}"]
+    yield from run_tool(tree, python_tool("mypy"), options, sources, r"(.+?):(\d+): error: (.*)")
 
 
 def main():

@@ -70,7 +70,8 @@ class Runner:
         try:
             ended = subprocess.run(
                 [HERE / "enter", str(seed), HERE / "play.py", json.dumps(given)], text=True,
-                stdout=subprocess.PIPE, env=os.environ | {"WORLD_CORE": core},
+                stdout=subprocess.PIPE,
+                env=os.environ | {"WORLD_CORE": core, "WORLD_PYTHON": sys.executable},
                 timeout=None if options.gdb else REAL_S_MAX)
         except subprocess.TimeoutExpired:
             return Result(seed, only, [("endless", f"it did not end in {REAL_S_MAX} real seconds")])
