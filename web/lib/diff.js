@@ -36,7 +36,7 @@ export function difference(before, after) {
   const kept = (i, k) => common?.[i - start][k - start] ?? 0;
   /** @type {Line[]} */
   const lines = [];
-  for (let i = 0, k = 0; i < before.length || k < after.length; ) {
+  for (let i = 0, k = 0; i < before.length || k < after.length;) {
     if (a[i] === b[k]) {
       lines.push({ sign: " ", text: after[k++] });
       i++;

@@ -13,11 +13,11 @@ export const ROLES = {
 
 /**
  * What a broker's replica is. A leader may also be arriving or leaving.
- * @param {Partition} partition @param {number} broker @returns {(keyof ROLES)[]}
+ * @param {Partition} partition @param {number} broker @returns {(keyof typeof ROLES)[]}
  */
 export function rolesOf({ leader, isr, adding, removing }, broker) {
   if (leader == null) return ["offline"];
-  /** @type {(keyof ROLES)[]} */
+  /** @type {(keyof typeof ROLES)[]} */
   const roles = leader === broker ? ["leader"] : [];
   if (adding.includes(broker)) return [...roles, "arriving"];
   if (!isr.includes(broker)) roles.push("behind");
@@ -25,7 +25,7 @@ export function rolesOf({ leader, isr, adding, removing }, broker) {
   return roles.length > 0 ? roles : ["follower"];
 }
 
-/** @param {(keyof ROLES)[]} roles */
+/** @param {(keyof typeof ROLES)[]} roles */
 export const rolesInWords = (roles) => roles.map((role) => ROLES[role]).join(", ");
 
 /** @param {{topic: string, partition: number}} partition */
