@@ -1,6 +1,6 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <!-- Resolves the class path of Kafka Connect with its file connectors and MirrorMaker 2: nothing is
-     compiled here. All are of one minor version, the newest that Maven's registry has of each. -->
+     compiled here. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>millrace.tests</groupId>
@@ -8,8 +8,7 @@
   <version>1</version>
   <packaging>pom</packaging>
   <properties>
-    <kafka.version>4.3.2</kafka.version>
-    <connect-file.version>4.3.1</connect-file.version>
+    <kafka.version>4.4.0</kafka.version>
     <slf4j.version>1.7.36</slf4j.version>
   </properties>
   <dependencies>
@@ -26,7 +25,7 @@
     <dependency>
       <groupId>org.apache.kafka</groupId>
       <artifactId>connect-file</artifactId>
-      <version>${connect-file.version}</version>
+      <version>${kafka.version}</version>
     </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
