@@ -1,13 +1,13 @@
-# BASE can name another image of Debian or Ubuntu that has Java 17 or later.
+# BASE can name another image of Debian or Ubuntu that has packages of OpenJDK 25.
 ARG BASE=debian:trixie-slim
 
 FROM ${BASE} AS java
 # Java's package needs this folder, which slim images lack.
 RUN mkdir -p /usr/share/man/man1 && apt-get update -qq \
-    && apt-get install -y -qq --no-install-recommends default-jre-headless
+    && apt-get install -y -qq --no-install-recommends openjdk-25-jre-headless
 
 FROM java AS build
-RUN apt-get install -y -qq --no-install-recommends default-jdk-headless maven
+RUN apt-get install -y -qq --no-install-recommends openjdk-25-jdk-headless maven
 WORKDIR /build
 COPY pom.xml .
 COPY src src
