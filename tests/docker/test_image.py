@@ -18,6 +18,7 @@ import unittest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(f"{HERE}/../lib")
+import pidfds  # noqa: E402
 import waiting  # noqa: E402
 
 BINARY = os.path.abspath(os.environ.get("MILLRACE", "millrace"))
@@ -212,11 +213,12 @@ echo '' > /etc/confluent/docker/ensure
                     call="sh /tc-start.sh", entry=ENTRYPOINT)
 
     def test_node(self):
-        self.module({**KRAFT_9093, "CLUSTER_ID": "4L6g3nShT-eMCtK--X86sw",
-                     "KAFKA_CONFLUENT_SUPPORT_METRICS_ENABLE": "false"},
-                    "#!/bin/bash\nexport KAFKA_ADVERTISED_LISTENERS="
-                    "BROKER://localhost:9092,PLAINTEXT://localhost:9093\n"
-                    "/etc/confluent/docker/run \n", "/testcontainers_start.sh", RUNNING, 9093)
+        for path in "/testcontainers_start.sh", "/tmp/testcontainers_start.sh":  # 11 and 12
+            self.module({**KRAFT_9093, "CLUSTER_ID": "4L6g3nShT-eMCtK--X86sw",
+                         "KAFKA_CONFLUENT_SUPPORT_METRICS_ENABLE": "false"},
+                        "#!/bin/bash\nexport KAFKA_ADVERTISED_LISTENERS="
+                        "BROKER://localhost:9092,PLAINTEXT://localhost:9093\n"
+                        "/etc/confluent/docker/run \n", path, RUNNING, 9093)
 
     def test_dotnet_with_a_comma_at_the_end(self):
         self.module({**KRAFT_9092, "KAFKA_BROKER_ID": "1"},
@@ -368,7 +370,7 @@ class Killed(unittest.TestCase):
                               stdin=subprocess.PIPE, stdout=subprocess.PIPE) as test:
             pid, folder = test.stdout.readline().split()
             self.addCleanup(shutil.rmtree, folder, ignore_errors=True)
-            left = os.pidfd_open(int(pid))
+            left = pidfds.of(int(pid))
             test.kill()
         ended, _, _ = select.select([left], [], [], WAIT_S)
         os.close(left)

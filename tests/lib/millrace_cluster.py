@@ -10,6 +10,7 @@ import ssl
 import subprocess
 import sys
 
+import pidfds
 import waiting
 from calm import CALM
 from ports import port_block
@@ -156,7 +157,7 @@ class Cluster:
             self.wanted_down.add(node)
             process = self._process(node)
             if process is not None:
-                signal.pidfd_send_signal(process, signal.SIGKILL)
+                pidfds.send(process, signal.SIGKILL)
                 select.select([process], [], [], 30)
                 os.close(process)
 
@@ -164,7 +165,7 @@ class Cluster:
         """Returns a pidfd of the node's process, or None. Checks the recorded start time."""
         try:
             pid, start = (self.dir / f"node-{node}" / "pid").read_text().split()
-            handle = os.pidfd_open(int(pid))
+            handle = pidfds.of(int(pid))
             stat = pathlib.Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
         except (OSError, ValueError):
             return None
