@@ -8,7 +8,7 @@
 
 #define OK(...) assert_int_equal(RUN(n, __VA_ARGS__), ERR_NONE)
 
-static const struct uuid TIERED = {"tiered-topic-id."}, COPY = {"copied-topic-id."};
+static const struct uuid TIERED = {"tiered-topic-id"}, COPY = {"copied-topic-id"};
 
 static void fill_topics(struct node *n)
 {
