@@ -13,6 +13,7 @@ import org.springframework.kafka.annotation.KafkaListener;
 import org.springframework.kafka.config.ShareKafkaListenerContainerFactory;
 import org.springframework.kafka.core.DefaultShareConsumerFactory;
 import org.springframework.kafka.core.KafkaTemplate;
+import org.springframework.kafka.listener.ContainerProperties.ShareAckMode;
 import org.springframework.kafka.support.ShareAcknowledgment;
 
 /**
@@ -28,11 +29,13 @@ public class Workers {
     @Bean
     static ShareKafkaListenerContainerFactory<String, String> shareFactory(
             @Value("${spring.kafka.bootstrap-servers}") String bootstrap) {
-        return new ShareKafkaListenerContainerFactory<>(new DefaultShareConsumerFactory<>(
+        var consumers = new DefaultShareConsumerFactory<String, String>(
             Map.<String, Object>of("bootstrap.servers", bootstrap,
-                "share.acknowledgement.mode", "explicit",
                 "key.deserializer", StringDeserializer.class,
-                "value.deserializer", StringDeserializer.class)));
+                "value.deserializer", StringDeserializer.class));
+        var factory = new ShareKafkaListenerContainerFactory<>(consumers);
+        factory.getContainerProperties().setShareAckMode(ShareAckMode.MANUAL);
+        return factory;
     }
 
     @KafkaListener(topics = "${topic}", groupId = "${group}", containerFactory = "shareFactory",
