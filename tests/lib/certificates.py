@@ -15,6 +15,7 @@ class Authority:
         self.file, self._key = folder / f"{name}.pem", folder / f"{name}.key"
         openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
                 "-keyout", self._key, "-out", self.file, "-subj", f"/CN={name}", "-days", 30,
+                "-addext", "keyUsage=critical,keyCertSign,cRLSign",
                 *(["-CA", above.file, "-CAkey", above._key] if above else []))
 
     def sign(self, name, hosts="IP:127.0.0.1,DNS:localhost", days=30, before="", uses=None):

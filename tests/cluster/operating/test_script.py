@@ -6,6 +6,7 @@ import time
 
 import pytest
 
+from certificates import openssl
 from millrace_cluster import SCRIPT, ScriptFailed, until
 from raw import api
 
@@ -192,3 +193,20 @@ def test_two_clusters_do_not_disturb_each_other(make_cluster):
     first.run("down")
     first.wanted_down.add(1)
     assert running(second.pid(1)) and second.metadata(1).brokers
+
+
+def test_the_certificates_pass_the_strict_checks_of_python(empty):
+    folder = empty.up(1, secure=True).dir / "certificates"
+    openssl("verify", "-x509_strict", "-CAfile", folder / "authority.pem", folder / "node-1.pem")
+
+
+def test_an_authority_that_names_no_key_usage_still_serves(empty):
+    """Former releases have made such ones."""
+    folder = empty.dir / "certificates"
+    folder.mkdir(parents=True)
+    openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+            "-subj", "/CN=authority", "-keyout", folder / "authority.key",
+            "-out", folder / "authority.pem")
+    before = (folder / "authority.pem").read_text()
+    empty.run("--secure", "up", 1)
+    assert (folder / "authority.pem").read_text() == before
