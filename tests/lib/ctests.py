@@ -31,7 +31,7 @@ def commands_of(folder):
     """By name, as CMake wrote them. ctest tells a command only after its program was built."""
     text = "".join(path.read_text() for path in folder.glob("tests/**/CTestTestfile.cmake"))
     return {name: shlex.split(words)
-            for name, words in re.findall(r"(?m)^add_test\((?:\[=\[)?(\w+)\S* (.*)\)$", text)}
+            for name, words in re.findall(r'(?m)^add_test\((?:\[=\[|")?(\w+)\S* (.*)\)$', text)}
 
 
 def names_of(folder, arguments):
