@@ -11,6 +11,10 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
 elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
   list(APPEND hardening -mbranch-protection=standard)
 endif()
+if(CMAKE_C_COMPILER_ID STREQUAL GNU)
+  # Otherwise GCC 16 may take a frame of over a page in one step, and not touch it.
+  list(APPEND hardening -fno-shrink-wrap-separate)
+endif()
 check_c_compiler_flag("-Werror -fstack-clash-protection" HAS_STACK_CLASH_PROTECTION)
 if(NOT HAS_STACK_CLASH_PROTECTION) # clang before 18 on ARM
   list(REMOVE_ITEM hardening -fstack-clash-protection)
