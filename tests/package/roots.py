@@ -76,7 +76,10 @@ def assemble(folder: pathlib.Path, depends: str = "") -> pathlib.Path:
     for name in "bin", "sbin", "lib", "lib64":
         (folder / "usr" / name).mkdir(parents=True)
         (folder / name).symlink_to(f"usr/{name}")
-    for path in output("dpkg-query", "-L", *packages).splitlines():
+    paths = output("dpkg-query", "-L", *packages).splitlines()
+    # ldconfig may have turned a library's link to a newer file, which no package has.
+    paths += [os.path.realpath(path) for path in paths if ".so." in path]
+    for path in paths:
         target = folder / path[1:]
         if not re.match(r"/(?!usr/share/|.*/(perl|gconv))", path) or os.path.lexists(target):
             continue
