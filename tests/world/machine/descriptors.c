@@ -88,6 +88,7 @@ int fcntl64(int fd, int command, ...)
     }
     return result;
 }
+ALSO_NAMED(fcntl, fcntl64);
 
 static void forget(int fd)
 {

@@ -230,6 +230,29 @@ int lstat64(const char *path, struct stat64 *st)
     return fstatat64(AT_FDCWD, path, st, AT_SYMLINK_NOFOLLOW);
 }
 
+/* A program that was built for a glibc before 2.33 calls these, as conda-forge's Python does. */
+int __fxstat64(int version, int fd, struct stat64 *st)
+{
+    (void)version;
+    return fstat64(fd, st);
+}
+
+int __fxstatat64(int version, int folder_fd, const char *name, struct stat64 *st, int flags)
+{
+    (void)version;
+    return fstatat64(folder_fd, name, st, flags);
+}
+
+int __xstat64(int version, const char *path, struct stat64 *st)
+{
+    return __fxstatat64(version, AT_FDCWD, path, st, 0);
+}
+
+int __lxstat64(int version, const char *path, struct stat64 *st)
+{
+    return __fxstatat64(version, AT_FDCWD, path, st, AT_SYMLINK_NOFOLLOW);
+}
+
 static int touch(int rc, const struct stat64 *st, const struct timespec times[2])
 {
     struct file *file = rc == 0 && own_thread != NULL ? disk_file(NULL, st) : NULL;
