@@ -6,7 +6,8 @@ sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "schema"))
 import kafka_jar
 
 JACKSON = "com.fasterxml.jackson.core"
-JARS = [("org.apache.avro", "avro", "1.12.2"), (JACKSON, "jackson-core", "2.23.0"),
+# Avro 1.12.2 refuses {"type": NAME}, which registries have accepted and stored.
+JARS = [("org.apache.avro", "avro", "1.12.1"), (JACKSON, "jackson-core", "2.23.0"),
         (JACKSON, "jackson-databind", "2.23.0"), (JACKSON, "jackson-annotations", "2.23"),
         ("org.slf4j", "slf4j-api", kafka_jar.SLF4J)]
 
