@@ -8,7 +8,10 @@
 
 #define OK(...) assert_int_equal(RUN(n, __VA_ARGS__), ERR_NONE)
 
-static const struct uuid TIERED = {"tiered-topic-id"}, COPY = {"copied-topic-id"};
+static const struct uuid TIERED = {
+    {'t', 'i', 'e', 'r', 'e', 'd', '-', 't', 'o', 'p', 'i', 'c', '-', 'i', 'd', '.'}};
+static const struct uuid COPY = {
+    {'c', 'o', 'p', 'i', 'e', 'd', '-', 't', 'o', 'p', 'i', 'c', '-', 'i', 'd', '.'}};
 
 static void fill_topics(struct node *n)
 {
