@@ -30,7 +30,8 @@ def run(*commands):
         words += (["+"] if words else []) + [str(word) for word in command]
     done = subprocess.run(
         ["java", "-Xmx256m", "-XX:TieredStopAtLevel=1", "-cp", kafka_cluster.class_path(),
-         "--sun-misc-unsafe-memory-access=allow",  # or Java warns among Kafka's lines
+         # Without these, Java warns among Kafka's lines.
+         "--sun-misc-unsafe-memory-access=allow", "--enable-native-access=ALL-UNNAMED",
          f"-Dlog4j2.configurationFile={HERE.parent}/lib/kafka/log4j2.xml",
          "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn", str(HERE / "KafkaLog.java"), *words],
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=400)
