@@ -1,10 +1,13 @@
 // Testcontainers for Node. It reads the image's tag as a version of Confluent's image.
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
+import { setTimeout } from "node:timers/promises";
 import { KafkaContainer } from "@testcontainers/kafka";
 
 async function use(name, container, port, ...options) {
   const started = await container.start();
+  // Version 12 of the module does not wait for the broker. docs/container.md has this line.
+  while ((await started.exec("docker-healthcheck")).exitCode !== 0) await setTimeout(100);
   const servers = `${started.getHost()}:${started.getMappedPort(port)}`;
   execFileSync("./round-trip", [name, servers, ...options], { stdio: "inherit" });
   await started.stop();
