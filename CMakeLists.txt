@@ -1,5 +1,5 @@
-# deploy/ builds with the tools of Debian 12 and later, so the lower end is theirs.
-cmake_minimum_required(VERSION 3.25...4.4)
+# deploy/ builds with the tools of older systems, too. 3.21 is the first that knows C23.
+cmake_minimum_required(VERSION 3.21...4.4)
 project(millrace VERSION 0.4.0 LANGUAGES C)
 include(GNUInstallDirs)
 
