@@ -15,4 +15,6 @@ add_test(NAME tidy_state_needs_answers COMMAND ${Python3_EXECUTABLE} -B
 set_tests_properties(tidy tidy_checks_can_fail tidy_config_table tidy_needs_table
                      tidy_state_table tidy_reference_tables tidy_state_needs_answers
                      PROPERTIES LABELS tidy TIMEOUT 900)
+set_tests_properties(tidy tidy_checks_can_fail
+                     PROPERTIES ENVIRONMENT "MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients")
 set_tests_properties(tidy_config_table PROPERTIES ENVIRONMENT "MILLRACE=$<TARGET_FILE:millrace>")
