@@ -1,6 +1,6 @@
 /*
  * A parsed Avro schema is a graph of types. A named type exists once, so the graph may have cycles.
- * Where the specification leaves room, Apache Avro's Java library 1.12 decides.
+ * Where the specification leaves room, Apache Avro's Java library 1.12.1 decides.
  */
 #pragma once
 
