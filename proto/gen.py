@@ -672,7 +672,7 @@ class CWriter:
             size = max(1, struct_wire_size_min(self.api, struct))
             terms.append(f"GROWTH({memory}, {arrays}, {size})")
         while len(terms) > 1:
-            terms = [f"MAX({', '.join(terms[i:i + 2])})" if i + 1 < len(terms) else terms[i]
+            terms = [f"LARGER({', '.join(terms[i:i + 2])})" if i + 1 < len(terms) else terms[i]
                      for i in range(0, len(terms), 2)]
         return terms[0]
 
@@ -717,6 +717,7 @@ class CWriter:
 
 SOURCE_MACROS = """
 #define GROWTH_MIN 16 /* one byte may need a string, or the rounding of an array */
+#define LARGER(a, b) ((a) > (b) ? (a) : (b)) /* MAX is no constant expression */
 #define GROWTH(memory, arrays, wire_size)                                                        \\
     (((memory) + 16 * ((arrays) + 1) + (wire_size) - 1) / (wire_size))
 

@@ -8,10 +8,21 @@
 #define MUST_CHECK       __attribute__((warn_unused_result))
 #define PRINTF(fmt, arg) __attribute__((format(printf, fmt, arg)))
 #define ARRAY_COUNT(a)   (sizeof(a) / sizeof((a)[0]))
+
+/* Each argument is evaluated once, so it may read a clock. The dead comparison lets the compiler
+ * warn of mixed signs, and the counter keeps nested calls from shadowing each other's names. */
 #undef MIN /* sys/param.h defines them as well */
 #undef MAX
-#define MIN(a, b) ((a) < (b) ? (a) : (b))
-#define MAX(a, b) ((a) > (b) ? (a) : (b))
+#define MIN(a, b)            PICK_(a, <, b, __COUNTER__)
+#define MAX(a, b)            PICK_(a, >, b, __COUNTER__)
+#define PICK_(a, wins, b, n) PICK_NUMBERED_(a, wins, b, n)
+#define PICK_NUMBERED_(a, wins, b, n)                                                              \
+    __extension__({                                                                                \
+        if (0)                                                                                     \
+            (void)((a)wins(b));                                                                    \
+        __typeof__(0 ? (a) : (b)) first_##n = (a), second_##n = (b);                               \
+        first_##n wins second_##n ? first_##n : second_##n;                                        \
+    })
 
 #define CONTAINER_OF(ptr, type, member) ((type *)((char *)(ptr)-offsetof(type, member)))
 

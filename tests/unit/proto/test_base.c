@@ -9,6 +9,15 @@
 #include "proto/base/slice.h"
 #include "tests/unit/unit.h"
 
+TEST(min_and_max_evaluate_each_argument_once)
+{
+    int64_t clock_ms = 0;
+    assert_int_equal(MAX(3 - (clock_ms += 2), 0), 1);
+    assert_int_equal(MIN(100, MAX(clock_ms += 2, 1)), 4);
+    assert_int_equal(clock_ms, 4);
+    assert_true(MIN(INT64_MAX, 1) == 1 && MAX(1, 2.5) == 2.5);
+}
+
 TEST(slices_compare_as_bytes)
 {
     assert_true(slice_compare(SLICE("a"), SLICE("b")) < 0);
