@@ -36,7 +36,7 @@
 #include "proto/base/check.h"
 
 #define LEVEL_FIRST   1 /* of clusters and brokers that do not name a level */
-#define LEVEL_NOW     6 /* the highest level that this software knows */
+#define LEVEL_NOW     7 /* the highest level that this software knows */
 #define LEVEL_FEATURE "millrace.version"
 
 /* Each constant below is the level from which on its sentence is true. */
