@@ -47,7 +47,6 @@ static void brokers_fill(struct request *req, struct metadata_response *out)
     const struct image *img = req->image;
     bool departed = lists_departed(req), all = departed && all_fenced(img);
     out->brokers = metadata_broker_array(&req->arena, img->brokers_count);
-    CHECK(out->brokers != NULL);
     for (int i = 0; i < img->brokers_count; i++) {
         const struct image_broker *b = img->brokers[i];
         struct metadata_broker *o = &out->brokers[out->brokers_count];
@@ -89,7 +88,6 @@ static void topic_fill(struct request *req, const struct image_topic *t,
                                          ? access_operations(req, ACL_TOPIC, t->name)
                                          : OPERATIONS_NOT_ASKED;
     o->partitions = metadata_partition_array(&req->arena, t->partitions_count);
-    CHECK(o->partitions != NULL || t->partitions_count == 0);
     o->partitions_count = t->partitions_count;
     for (int32_t i = 0; i < t->partitions_count; i++)
         partition_fill(req, &t->partitions[i], i, &o->partitions[i]);
