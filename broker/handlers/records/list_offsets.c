@@ -56,9 +56,9 @@ static enum error_code look_up(struct request *req, const struct list_offsets_re
     enum error_code err = request_partition_to_read(req, topic, p->partition_index, reading, &r);
     if (err != ERR_NONE)
         return err;
-    enum partition_read_upto upto = in->replica_id >= 0        ? READ_TO_LOG_END
-                                    : in->isolation_level == 1 ? READ_TO_LAST_STABLE
-                                                               : READ_TO_HIGH_WATERMARK;
+    /* No follower sends this request, so replica_id does not count. */
+    enum partition_read_upto upto =
+        in->isolation_level == 1 ? READ_TO_LAST_STABLE : READ_TO_HIGH_WATERMARK;
     struct replica_offset found;
     err = replica_list_offset(r, p->current_leader_epoch, p->timestamp, upto, &found);
     if (err == ERR_NONE && found.tier_pending) {
