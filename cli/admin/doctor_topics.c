@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "proto/base/map.h"
 #include "proto/restore_marks.h"
 #include "proto/spread.h"
 
@@ -33,6 +34,7 @@ static int facts_ask(struct doctor *d, const struct metadata_response *m, struct
                            SLICE(UNFINISHED_SETTING)};
     struct describe_configs_request in = {.resources_count = m->topics_count};
     struct describe_configs_response out;
+    struct map by_name = {0}; /* Apache Kafka answers for forbidden topics last */
     in.resources = describe_configs_resource_array(&c->arena, m->topics_count);
     for (int32_t i = 0; i < m->topics_count; i++) {
         in.resources[i].resource_type = RESOURCE_TOPIC;
@@ -40,16 +42,20 @@ static int facts_ask(struct doctor *d, const struct metadata_response *m, struct
         in.resources[i].configuration_keys = keys;
         in.resources[i].configuration_keys_count = ARRAY_COUNT(keys);
         facts[i] = (struct topic_facts){.minimum = 1};
+        map_put(&by_name, m->topics[i].name, &facts[i]);
     }
     int status = m->topics_count > 0
                      ? cluster_ask(c, NULL, API_DESCRIBE_CONFIGS, INT16_MAX, &in, &out)
                      : STATUS_DONE;
-    for (int32_t i = 0; status == STATUS_DONE && i < m->topics_count; i++)
-        if (i < out.results_count && slice_equal(out.results[i].resource_name, m->topics[i].name)) {
-            facts[i].is_read = out.results[i].error_code == ERR_NONE;
-            FOR_EACH (it, out.results[i].configs, out.results[i].configs_count)
-                facts_take(&facts[i], it->name, it->value);
-        }
+    for (int32_t i = 0; status == STATUS_DONE && i < out.results_count; i++) {
+        struct topic_facts *of_topic = map_find(&by_name, out.results[i].resource_name);
+        if (of_topic == NULL)
+            continue;
+        of_topic->is_read = out.results[i].error_code == ERR_NONE;
+        FOR_EACH (it, out.results[i].configs, out.results[i].configs_count)
+            facts_take(of_topic, it->name, it->value);
+    }
+    map_deinit(&by_name);
     return status;
 }
 

@@ -164,7 +164,7 @@ int offsets_resolve(struct cluster *c, struct place *places, size_t count, struc
     else if (status == STATUS_DONE)
         status = offsets_ask(c, end, count, isolation, SETTLE_MS);
     if (status == STATUS_DONE && position.kind == POSITION_TIME) {
-        places_ask_for(places, count, position.value);
+        places_ask_for(places, count, MAX(position.value, 0)); /* negative ones name the ends */
         status = offsets_ask(c, places, count, isolation, SETTLE_MS);
     }
     for (size_t i = 0; i < count && status == STATUS_DONE; i++) {

@@ -47,7 +47,10 @@ static bool duration_read(const char *text, int64_t *ms)
         if (size == 0 || size > 9 || unit->of_time != of_time ||
             toupper((uint8_t)text[size]) != unit->letter)
             continue;
-        sum += strtod(text, NULL) * unit->ms;
+        char *end;
+        sum += strtod(text, &end) * unit->ms;
+        if (end != text + size)
+            return false;
         text += size + 1;
         any = true;
     }

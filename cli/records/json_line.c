@@ -84,7 +84,7 @@ static bool date_read(struct arena *arena, struct slice text, int64_t *ms)
         range_read(position, 0, &range) != 0 || range.to.kind != POSITION_NONE)
         return false;
     *ms = range.from.value;
-    return range.from.kind == POSITION_TIME;
+    return range.from.kind == POSITION_TIME && *ms >= 0;
 }
 
 static const char *time_read(struct arena *arena, const struct json *in, bool exported, int64_t *ms)

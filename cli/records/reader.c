@@ -4,6 +4,8 @@
 #include <errno.h>
 
 #include "proto/base/clock.h"
+#include "proto/base/map.h"
+#include "proto/base/order.h"
 #include "proto/records.h"
 
 #define FETCH_WAIT_MS   500
@@ -138,37 +140,36 @@ int reader_find_leaders(struct reader *r)
 
 /* The producers with an aborted transaction at the position that is being read. */
 struct aborted {
-    const struct fetch_aborted_transaction *left;
+    const struct fetch_aborted_transaction *left; /* by first offset */
     int32_t count;
-    VEC(int64_t) producers;
+    struct map producers;
 };
+
+ORDER_BY(by_first_offset, struct fetch_aborted_transaction, first_offset)
+
+/* Apache Kafka lists the transactions in the order of their ends. */
+static struct aborted aborted_of(const struct fetch_partition_result *in)
+{
+    if (in->aborted_transactions_count <= 0)
+        return (struct aborted){0};
+    qsort(in->aborted_transactions, (size_t)in->aborted_transactions_count,
+          sizeof(*in->aborted_transactions), by_first_offset);
+    return (struct aborted){.left = in->aborted_transactions,
+                            .count = in->aborted_transactions_count};
+}
 
 /* Whether a batch has to be left out. */
 static bool is_aborted(struct aborted *a, struct slice batch, const struct batch_header *h)
 {
     struct control_record marker;
-    for (int32_t i = 0; i < a->count;) {
-        if (a->left[i].first_offset > batch_last_offset(h)) {
-            i++;
-            continue;
-        }
-        vec_push(&a->producers, a->left[i].producer_id);
-        a->left++;
-        a->count--;
-    }
-    if (batch_is_control(h)) {
-        bool abort = batch_control_decode(batch, &marker) == 0 && marker.type == CONTROL_ABORT;
-        for (size_t i = 0; i < a->producers.count && abort; i++)
-            if (a->producers.items[i] == h->producer_id) {
-                vec_remove(&a->producers, i);
-                break;
-            }
-        return true;
-    }
-    for (size_t i = 0; i < a->producers.count && batch_is_transactional(h); i++)
-        if (a->producers.items[i] == h->producer_id)
-            return true;
-    return false;
+    for (; a->count > 0 && a->left->first_offset <= batch_last_offset(h); a->left++, a->count--)
+        map_put(&a->producers, MAP_KEY(a->left->producer_id), a);
+    if (!batch_is_control(h))
+        return batch_is_transactional(h) &&
+               map_find(&a->producers, MAP_KEY(h->producer_id)) != NULL;
+    if (batch_control_decode(batch, &marker) == 0 && marker.type == CONTROL_ABORT)
+        map_remove(&a->producers, MAP_KEY(h->producer_id));
+    return true;
 }
 
 struct shown reader_shown(struct slice topic, int32_t partition, int32_t broker,
@@ -211,8 +212,7 @@ static int batch_deliver(struct reader *r, struct reader_part *part, struct slic
 static int records_deliver(struct reader *r, struct reader_part *part,
                            const struct fetch_partition_result *in)
 {
-    struct aborted aborted = {.left = in->aborted_transactions,
-                              .count = MAX(in->aborted_transactions_count, 0)};
+    struct aborted aborted = aborted_of(in);
     struct slice rest = in->records.bytes, batch;
     struct batch_header h;
     int rc = 0;
@@ -224,7 +224,7 @@ static int records_deliver(struct reader *r, struct reader_part *part,
         if (rc == 0 && !part->done && !r->stopped)
             part->position = MAX(part->position, batch_next_offset(&h));
     }
-    vec_deinit(&aborted.producers);
+    map_deinit(&aborted.producers);
     return rc;
 }
 

@@ -8,7 +8,8 @@
 
 #include "proto/base/check.h"
 
-#define DAY_MS 86400000
+#define DAY_MS           86400000
+#define ZONE_MINUTES_MAX (18 * 60) /* as in Java */
 #define MILLISECONDS_FROM                                                                          \
     100000000000 /* smaller numbers are seconds; in seconds, this is the year 5138 */
 
@@ -76,43 +77,66 @@ static int zone_read(const char **at, int64_t *offset_ms)
         return -EINVAL;
     if (**at == ':')
         ++*at;
-    if (!digits(at, 2, &minutes))
+    if (!digits(at, 2, &minutes) || minutes > 59 || hours * 60 + minutes > ZONE_MINUTES_MAX)
         return -EINVAL;
     *offset_ms = sign * ((int64_t)hours * 60 + minutes) * 60000;
     return 0;
 }
 
+static bool day_exists(int year, int month, int day)
+{
+    static const int DAYS[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
+    bool is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
+    return month >= 1 && month <= 12 && day >= 1 &&
+           day <= (month == 2 && is_leap ? 29 : DAYS[month - 1]);
+}
+
+/* Reads 10:30 or 10:30:00.5 as the time since midnight. 24:00 is the end of the day. */
+static int clock_read(const char **at, int64_t *ms)
+{
+    int hour, minute, second;
+    if (!digits(at, 2, &hour) || *(*at)++ != ':' || !digits(at, 2, &minute) || minute > 59)
+        return -EINVAL;
+    *ms = ((int64_t)hour * 60 + minute) * 60000;
+    /* Behind a colon there may also be the end of the range. */
+    const char *next = *at + 1;
+    if (**at == ':' && digits(&next, 2, &second) && strchr(":.Z+-", *next) != NULL) {
+        if (second > 59)
+            return -EINVAL;
+        *ms += second * 1000;
+        if (*next == '.' && isdigit((unsigned char)next[1]))
+            for (int scale = 100; isdigit((unsigned char)*++next); scale /= 10)
+                *ms += (*next - '0') * scale;
+        *at = next;
+    }
+    return *ms <= DAY_MS ? 0 : -EINVAL;
+}
+
 /* Reads 2026-02-14, and T10:30:00.5+01:00 behind it. */
 static int date_read(const char **at, int64_t *ms)
 {
-    struct tm t = {0};
-    int64_t zone_ms = 0;
-    int fraction_ms = 0;
-    if (!digits(at, 4, &t.tm_year) || *(*at)++ != '-' || !digits(at, 2, &t.tm_mon) ||
-        *(*at)++ != '-' || !digits(at, 2, &t.tm_mday) || t.tm_mon < 1 || t.tm_mon > 12 ||
-        t.tm_mday < 1 || t.tm_mday > 31)
+    int year, month, day;
+    int64_t clock_ms = 0, zone_ms = 0;
+    if (!digits(at, 4, &year) || *(*at)++ != '-' || !digits(at, 2, &month) || *(*at)++ != '-' ||
+        !digits(at, 2, &day) || !day_exists(year, month, day))
         return -EINVAL;
     if (**at == 'T' || **at == ' ') {
         ++*at;
-        if (!digits(at, 2, &t.tm_hour) || *(*at)++ != ':' || !digits(at, 2, &t.tm_min) ||
-            t.tm_hour > 24 || t.tm_min > 59)
-            return -EINVAL;
-        /* Behind a colon there may also be the end of the range. */
-        const char *seconds = *at + 1;
-        if (**at == ':' && digits(&seconds, 2, &t.tm_sec) && strchr(":.Z+-", *seconds) != NULL)
-            *at = seconds;
-        else
-            t.tm_sec = 0;
-        if (**at == '.')
-            for (int scale = 100; isdigit((unsigned char)*++*at); scale /= 10)
-                fraction_ms += (**at - '0') * scale;
-        if (zone_read(at, &zone_ms) < 0)
+        if (clock_read(at, &clock_ms) < 0 || zone_read(at, &zone_ms) < 0)
             return -EINVAL;
     }
-    t.tm_year -= 1900;
-    t.tm_mon--;
-    *ms = (int64_t)timegm(&t) * 1000 + fraction_ms - zone_ms;
+    struct tm t = {.tm_year = year - 1900, .tm_mon = month - 1, .tm_mday = day};
+    *ms = (int64_t)timegm(&t) * 1000 + clock_ms - zone_ms;
     return 0;
+}
+
+/* 20260214, 202602141030 and 20260214103000 are dates to people, but would count from 1970. */
+static bool looks_like_date(const char *at, size_t size)
+{
+    int year, month, day;
+    return (size == 8 || size == 12 || size == 14) && digits(&at, 4, &year) &&
+           digits(&at, 2, &month) && digits(&at, 2, &day) && year / 100 == 20 &&
+           day_exists(year, month, day);
 }
 
 static int time_read(const char **at, int64_t now_ms, int64_t *ms)
@@ -126,6 +150,8 @@ static int time_read(const char **at, int64_t now_ms, int64_t *ms)
     size_t size = strspn(*at, "0123456789");
     if (size == 4 && (*at)[4] == '-')
         return date_read(at, ms);
+    if (looks_like_date(*at, size))
+        return -EINVAL;
     char *end;
     errno = 0;
     *ms = size > 0 ? strtoll(*at, &end, 10) : 0;

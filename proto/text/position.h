@@ -8,7 +8,7 @@
  *
  * A TIME is 2026-02-14, 2026-02-14T10:30 with seconds and a zone if wanted (UTC without one),
  * -1h30m (before now), or milliseconds since 1970. The second one may also be 1h (after the first),
- * or end.
+ * or end. A day, a time or a zone that does not exist is refused.
  */
 #pragma once
 
@@ -18,7 +18,7 @@ enum position_kind {
     POSITION_NONE, /* not given */
     POSITION_OFFSET,
     POSITION_BEFORE_END, /* `value` records before the end; 0: the end */
-    POSITION_TIME,       /* ms */
+    POSITION_TIME,       /* ms; negative before 1970 */
     POSITION_BEGINNING,
     POSITION_STORED,
 };

@@ -33,6 +33,16 @@ export function Select({ label, name, value, options, onPick }) {
 }
 
 /**
+ * Clocks skip an hour when summer time begins, and `Date` would take the next one in its place.
+ * @param {FieldEvent} event
+ */
+function refuseSkippedTime({ currentTarget: field }) {
+  const meant = field.value && wallClock(timeOf(field.value));
+  const exists = !meant || `${meant.day}T${meant.clock}`.startsWith(field.value.slice(0, 16));
+  field.setCustomValidity(exists ? "" : "This time does not exist in this zone.");
+}
+
+/**
  * A time in the zone of all tables.
  * @param {{label: string, value?: string}} props
  */
@@ -40,6 +50,7 @@ export function TimeField({ label, value = "", ...rest }) {
   const shown = Number.isNaN(Date.parse(value)) ? null : wallClock(value);
   const zone = inUtc() ? "UTC" : Intl.DateTimeFormat().resolvedOptions().timeZone;
   return html`<${Field} key=${zone} label="${label} (${zone})" type="datetime-local" step="1"
+    onInput=${refuseSkippedTime}
     max="9999-12-31T23:59:59" value=${shown && `${shown.day}T${shown.clock}`} ...${rest} />`;
 }
 

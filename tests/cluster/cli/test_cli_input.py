@@ -280,3 +280,34 @@ def test_a_key_set_from_windows(make_cluster, tmp_path):
         f"CONTROLLER://127.0.0.1:{node.port + 1000}")
     node.up(1)
     assert "keys that sign tokens are in force" in node.log(1)
+
+
+def two_records(node, topic):
+    node.create_topic(topic, replicas=1)
+    lines = f'{{"value":"old","timestamp":{TIME_MS}}}\n{{"value":"new"}}\n'
+    assert run("produce", topic, "--json", "-b", node.bootstrap(), stdin=lines).returncode == 0
+
+
+def test_a_time_that_does_not_exist_changes_nothing(node):
+    two_records(node, "dated")
+    for at in ("2026-02-31T00:00", "2026-02-14T24:59", "2026-02-14T10:30:99",
+               "2026-02-14T10:30-99:00", "20260214103000"):
+        for words in (("topic", "empty", "dated", "--before", f"@{at}", "--yes"),
+                      ("group", "reset", "readers", "--topic", "dated", "--to", f"@{at}", "--yes"),
+                      ("consume", "dated", "--exit", "-o", f"@{at}")):
+            done = run(*words, "-b", node.bootstrap())
+            assert done.returncode == USAGE and at in done.stderr, (words, done)
+        done = subprocess.run(
+            ["kafka-consumer-groups", "--reset-offsets", "--group", "readers", "--topic", "dated",
+             "--to-datetime", at, "--execute", "--bootstrap-server", node.bootstrap()],
+            executable=BINARY, capture_output=True, text=True, timeout=60, check=False)
+        assert done.returncode == 1 and at in done.stderr, done
+    assert len(stored(node, "dated")) == 2
+
+
+@pytest.mark.parametrize("before", ["@1969-12-31T23:59:59.999", "@1900-01-01", "@-5000w", "s@-1"])
+def test_no_record_is_older_than_1970(node, before):
+    topic = f"early-{len(before)}"
+    two_records(node, topic)
+    done = run("topic", "empty", topic, "--before", before, "--yes", "-b", node.bootstrap())
+    assert done.returncode == 0 and len(stored(node, topic)) == 2, done

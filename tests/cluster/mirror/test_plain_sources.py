@@ -1,5 +1,6 @@
-"""Sources that lack a request, or delete records while they are read."""
+"""Sources that lack a request, answer in another order, or delete records while they are read."""
 import contextlib
+import re
 import socket
 import socketserver
 import struct
@@ -40,13 +41,14 @@ class Relay(socketserver.StreamRequestHandler):
                     for at in range(first, first + size * count, size):
                         if struct.unpack_from(">h", answer, at)[0] == self.server.hidden:
                             struct.pack_into(">h", answer, at, 9999)
-                self.wfile.write(answer)
+                self.wfile.write(self.server.fetched(answer) if key == FETCH else answer)
 
 
 @pytest.fixture
 def relay():
     with socketserver.ThreadingTCPServer(("127.0.0.1", 0), Relay) as server:
         server.daemon_threads, server.before_fetch = True, lambda: None
+        server.fetched = lambda answer: answer
         threading.Thread(target=server.serve_forever, args=(0.05,)).start()
         yield server
         server.shutdown()
@@ -117,3 +119,25 @@ def test_verify_names_old_records_that_it_puts_down_to_retention(sides):
     assert "sized, partition 0: only the source has records below offset 3." in here.run(
         "mirror", "verify", "old")
     assert '"expired_to":3' in here.run("mirror", "verify", "old", "--json")
+
+
+def test_aborted_transactions_may_come_in_the_order_of_their_ends(sides, relay):
+    source, _, _ = sides
+    first, second = source.transactional("a"), source.transactional("b")
+    moves.begin(first, "orders", "aborted-a")
+    moves.begin(second, "orders", "aborted-b")
+    second.abort_transaction(30)
+    first.abort_transaction(30)
+    moves.begin(first, "orders", "committed")
+    first.commit_transaction(30)
+    until(lambda: source.values("orders") == ["committed"])
+    swaps = []
+
+    def as_kafka(answer):
+        """A list of two producers with their first offsets, 0 and 1."""
+        answer, count = re.subn(rb"(?s)\x03(.{8}\0{8}\0)(.{8}\0{7}\x01\0)", b"\x03\\2\\1", answer)
+        swaps.append(count)
+        return answer
+    relay.fetched = as_kafka
+    assert source.run("consume", "orders", "--exit").split() == ["committed"]
+    assert any(swaps)
