@@ -1,6 +1,6 @@
 # Tests of the container files: some without an engine, and the cluster of docker-compose.yml. The
 # cluster test mostly waits, so it starts first and other tests run beside it.
-foreach(name entrypoint users image compose)
+foreach(name entrypoint users image volumes compose)
   add_test(NAME docker_${name}
            COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/test_${name}.py)
   set_tests_properties(docker_${name} PROPERTIES LABELS docker TIMEOUT 240 SKIP_RETURN_CODE 77
