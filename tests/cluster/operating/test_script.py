@@ -1,4 +1,5 @@
 """deploy/cluster: every command does what its help says, keeps its timeout, and reports errors."""
+import json
 import pathlib
 import re
 import subprocess
@@ -61,6 +62,25 @@ def test_up_tells_the_last_log_lines_of_a_node_that_ends(empty):
         empty.run("--set", "log.level=LOUD", "up")
     assert "a node ended while it was starting" in str(failed.value)
     assert 'key=log.level value="LOUD"' in str(failed.value)
+
+
+def test_a_cluster_on_the_ports_of_another_starts_no_node(shared, tmp_path):
+    def second(*words):
+        return subprocess.run([SCRIPT, "--dir", tmp_path, "--port", str(shared.port), *words],
+                              capture_output=True, text=True, check=False)
+
+    def refused(*words):
+        assert f"cannot listen on port {shared.port}" in second(*words).stderr
+        assert not list(tmp_path.glob("node-*")), "a fourth node would join the first cluster"
+
+    try:
+        refused("up", "4")
+        (tmp_path / "cluster.json").write_text(
+            json.dumps({"port": shared.port, "voters": [1, 2, 3], "nodes": [1, 2, 3, 4]}))
+        refused("start", "4")
+        refused("add")
+    finally:
+        second("down", "--wipe")
 
 
 def test_up_gives_up_after_its_timeout_and_says_who(shared):
