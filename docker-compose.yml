@@ -19,7 +19,6 @@
 #   MILLRACE_HOST=NAME MILLRACE_BIND=0.0.0.0    for clients on other machines
 
 x-image: &image
-  image: ${MILLRACE_IMAGE:-millrace}
   extends:
     file: &choices # deploy/compose-registry.yml; deploy/compose-1.29/README.md explains the detour
       deploy/x${MILLRACE_UNSET:-${MILLRACE_UNSET:+/../compose-1.29/x}}/../compose-registry.yml
@@ -30,7 +29,6 @@ x-broker: &broker
   extends: {file: *choices, service: "registry-${MILLRACE_REGISTRY:-off}"}
   depends_on:
     secrets: {condition: service_completed_successfully}
-  networks: [millrace, default] # the second is for a project that includes this file
   restart: unless-stopped
   stop_grace_period: 90s
   healthcheck: {test: [CMD, docker-healthcheck], interval: 5s, timeout: 4s, start_period: 30s}
@@ -104,7 +102,6 @@ services:
       XDG_CONFIG_HOME: /etc/millrace/secrets/.config
       MILLRACE_PROFILE: admin
       MILLRACE_TEMPORARY_MOUNTS: /,/dev,/dev/shm,/var/lib/millrace # no backups are made there
-    networks: [millrace]
     healthcheck: {disable: true}
     volumes: ["secrets-1:/etc/millrace/secrets:ro", ./millrace-backup:/backup]
 
@@ -209,9 +206,6 @@ services:
         INSIDE://broker-9:19092,OUTSIDE://${MILLRACE_HOST:-127.0.0.1}:${MILLRACE_PORT_9:-9100}
     ports: ["${MILLRACE_BIND:-127.0.0.1}:${MILLRACE_PORT_9:-9100}:9092"]
     volumes: [data-9:/var/lib/millrace, "secrets-9:/etc/millrace/secrets:ro", tier:/mnt/tier]
-
-networks:
-  millrace: {name: millrace}
 
 volumes: {
   tier, data-1, data-2, data-3, data-4, data-5, data-6, data-7, data-8, data-9, secrets, secrets-1,

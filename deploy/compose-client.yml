@@ -3,7 +3,7 @@
 # docs/container.md shows such a project.
 services:
   setup:
-    image: ${MILLRACE_IMAGE:-millrace}
+    image: ${MILLRACE_IMAGE:-millrace:${COMPOSE_PROJECT_NAME}}
     pull_policy: never
     entrypoint: [sh, -ec]
     user: root # a new volume belongs to root

@@ -2,8 +2,11 @@
 # no other way to set a key or publish a port only on request, and a service extends only one other.
 services:
   image: &image {extends: {service: "image${MILLRACE_IMAGE:+-named}-policy"}}
-  image-policy: {pull_policy: never} # the default image is in no registry
-  image-named-policy: {environment: {}} # with `missing`, `docker compose pull` would skip it
+  image-policy: # in no registry; each project has its own, because their versions may differ
+    image: millrace:${COMPOSE_PROJECT_NAME}
+    pull_policy: never
+  image-named-policy: # with `pull_policy: missing`, `docker compose pull` would skip it
+    image: ${MILLRACE_IMAGE:-}
 
   registry-off: *image
   registry-off-1: *image

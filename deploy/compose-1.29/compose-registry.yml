@@ -1,6 +1,8 @@
 # Replaces ../compose-registry.yml for docker-compose 1.29. README.md says why.
 services:
-  image: &image {build: {context: ../.., dockerfile: deploy/Dockerfile}}
+  image: &image
+    image: ${MILLRACE_IMAGE:-millrace} # this version does not tell the name of the project
+    build: {context: ../.., dockerfile: deploy/Dockerfile}
 
   registry-off: *image
   registry-off-1: *image

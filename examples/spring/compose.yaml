@@ -1,5 +1,4 @@
 # A publisher and a subscriber beside three brokers. README.md says what to try.
-name: orders
 include: [../../docker-compose.yml]
 
 x-application: &application

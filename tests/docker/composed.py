@@ -31,16 +31,17 @@ def blocks(page, heading):
 
 
 class Cluster:
-    """It begins without the image `millrace`, in a checkout of its own."""
+    """It begins in a checkout of its own."""
 
-    def __init__(self, engine, program):
-        """`program` is Compose 1.29, or a later one, which becomes `docker compose`."""
-        self.engine = engine
+    def __init__(self, engine, program, name="millrace"):
+        """`program` is Compose 1.29, or a later one, which becomes `docker compose`. `name` is
+        that of the checkout's folder."""
+        self.engine, self.program = engine, program
         self.login = []  # options of kcat
         self.host = "127.0.0.1"
         self.folder = "."  # where commands run, relative to the checkout
         home = pathlib.Path(tempfile.mkdtemp(dir=engine.dir), "home")  # it may name a project
-        self.dir = home / "millrace"
+        self.dir = home / name
         self.dir.mkdir(parents=True)
         self.environment = {**engine.environment, "DOCKER_CONFIG": str(home)}
         version = run(program, "version", "--short").strip()
@@ -49,8 +50,6 @@ class Cluster:
             (home / "cli-plugins").mkdir()
             (home / "cli-plugins/docker-compose").symlink_to(program)
         self.compiles = not engine.docker("images", "-q", READY)
-        if engine.docker("images", "-q", "millrace"):
-            engine.docker("rmi", "millrace")
         self.check_out()
         say(f"with Compose {version}")
 
@@ -91,9 +90,16 @@ class Cluster:
                                   *map(self.container, (1, 2, 3))).split()
 
     def container(self, number):
-        found = self.engine.docker("ps", "-a", "-q", "--filter",
-                                   f"label=com.docker.compose.service=broker-{number}")
-        return found.strip()
+        label, folder = "label=com.docker.compose", (self.dir / self.folder).resolve()
+        return self.engine.docker("ps", "-aq", "-f", f"{label}.service=broker-{number}",
+                                  "-f", f"{label}.project.working_dir={folder}").strip()
+
+    def inspect(self, template):
+        """What the engine knows of the container of broker 1."""
+        return self.engine.docker("inspect", "-f", template, self.container(1)).strip()
+
+    def network(self):
+        return self.inspect('{{index .Config.Labels "com.docker.compose.project"}}') + "_default"
 
     def await_healthy(self, *numbers):
         def healthy():
@@ -118,7 +124,7 @@ class Cluster:
                    *self.login, timeout_s=60, **options)
 
     def container_kcat(self, *words, **options):
-        return self.engine.docker("run", "--rm", "-i", "--network", "millrace", "--entrypoint",
+        return self.engine.docker("run", "--rm", "-i", "--network", self.network(), "--entrypoint",
                                   "kcat", "millrace-quick", "-b", "broker-1:19092,broker-3:19092",
                                   *words, *self.login, timeout_s=60, **options)
 

@@ -202,12 +202,12 @@ def build(engine, options):
     check_image(engine)
 
 
-def check_image(engine):
-    size = int(engine.docker("image", "inspect", "-f", "{{.Size}}", "millrace"))
+def check_image(engine, image="millrace"):
+    size = int(engine.docker("image", "inspect", "-f", "{{.Size}}", image))
     say(f"image built, {size / 1e6:.0f} MB")
     if size > IMAGE_BYTES_MAX:
         raise Failure(f"the image has {size} bytes, at most {IMAGE_BYTES_MAX}")
-    if engine.docker("run", "--rm", "--network", "none", "millrace", "id", "-u").strip() == "0":
+    if engine.docker("run", "--rm", "--network", "none", image, "id", "-u").strip() == "0":
         raise Failure("the image runs as root")
 
 

@@ -33,7 +33,7 @@ def section(heading):
 
 
 def log(cluster, service):
-    return cluster.engine.docker("logs", f"orders-{service}-1")
+    return cluster.engine.docker("logs", f"spring-{service}-1")
 
 
 def parsed(text, verb=""):
@@ -70,12 +70,12 @@ def expect_a_limited_user(cluster, admin_password):
     expect("the application sees neither a key nor the password of admin",
            ["PRIVATE KEY" in files, admin_password in files], [False, False])
     expect("it has no other volume", cluster.engine.docker(
-        "inspect", "-f", "{{range .Mounts}}{{.Destination}} {{end}}", "orders-publisher-1").split(),
+        "inspect", "-f", "{{range .Mounts}}{{.Destination}} {{end}}", "spring-publisher-1").split(),
         ["/login"])
     for words in "topic create other", "topic delete orders --yes", "user list":
         status, _ = cluster.attempt(
-            "docker run --rm --network millrace --volumes-from orders-publisher-1 --entrypoint "
-            f"millrace millrace {words} -F /login/client.properties")
+            "docker run --rm --network spring_default --volumes-from spring-publisher-1 "
+            f"--entrypoint millrace millrace:spring {words} -F /login/client.properties")
         expect(f"its user may not `{words}`", status, 4)
 
 
@@ -105,7 +105,7 @@ def swap_addresses(cluster):
     """Docker gives a container the lowest free address, so brokers that return together can swap
     theirs. The README's lines do that by chance, and this step always."""
     def by_address():
-        template = "{{.NetworkSettings.Networks.orders_default.IPAddress}}"
+        template = "{{.NetworkSettings.Networks.spring_default.IPAddress}}"
         return sorted(map(cluster.container, (1, 2)),
                       key=lambda one: cluster.engine.docker("inspect", "-f", template, one))
 

@@ -1,11 +1,12 @@
 """What a newcomer does: the lines of README.md, and a project of their own."""
+import contextlib
 import json
 import pathlib
 import re
 import shlex
 
 import recovery
-from composed import READY, Load, blocks, expect
+from composed import READY, Cluster, Load, blocks, expect
 from engine import ROOT, base_image, check_image, download, mirror, say, until
 from relay import listen_in, relayed_mirror
 from stories import CONSOLES, expect_brokers, expect_consoles, plain_up_changes_nothing
@@ -13,6 +14,8 @@ from stories import CONSOLES, expect_brokers, expect_consoles, plain_up_changes_
 BUILD_TYPE = "None"  # optimizing takes most of the time
 OPEN = "MILLRACE_SECURITY=off "
 NO_MAJORITY = "has lost the majority"
+OTHER_PORTS = ("MILLRACE_PORT=9192 MILLRACE_PORT_2=9193 MILLRACE_PORT_3=9194 "
+               "MILLRACE_CONSOLE=9744 MILLRACE_CONSOLE_2=9752 MILLRACE_CONSOLE_3=9753")
 
 # ---- the first command --------------------------------------------------------------------------
 
@@ -34,8 +37,35 @@ def first_command(cluster, line):
             "extra_hosts": [host]}}}}))
         download(build)
     override.unlink()
-    check_image(cluster.engine)
-    cluster.engine.docker("tag", "millrace", READY)
+    image = cluster.inspect("{{.Image}}")
+    check_image(cluster.engine, image)
+    cluster.engine.docker("tag", image, READY)
+
+
+# ---- a second project ---------------------------------------------------------------------------
+
+
+@contextlib.contextmanager
+def second_project(first, variables):
+    """Another clone runs beside the first on other ports, with a topic of the same name."""
+    second = Cluster(first.engine, first.program, "second")
+    (second.dir / "deploy/Dockerfile").write_text(f"FROM {READY}\nLABEL version=another\n")
+    if second.command == "docker-compose":  # 1.29 does not tell a file the name of its project
+        variables += " MILLRACE_IMAGE=millrace:second"
+    second.shell(f"export {variables} {OTHER_PORTS}\n"
+                 "docker compose build broker-1 && docker compose up -d")
+    plain_up_changes_nothing(first)
+    second.await_healthy(1, 2, 3)
+    second.shell("echo other | docker compose run --rm -T cli produce numbers")
+    started = second.starts()
+    yield
+    expect("the second project has only its own record",
+           second.cli("consume numbers --exit").split(), ["other"])
+    second.cli("doctor")
+    expect("none of its brokers was restarted", second.starts(), started)
+    second.cli("topic delete numbers --yes")
+    second.shell("docker compose down --volumes")
+    recovery.expect_numbers(first, "after the second project has deleted its topic and itself")
 
 
 # ---- reports, and what clients see --------------------------------------------------------------
@@ -81,12 +111,18 @@ def expect_no_majority(cluster):
 
 
 def walk(cluster, is_open):
-    """Runs the README's lines one by one, and looks at the cluster between them."""
+    """Runs the README's lines, beside a second project."""
     def line_for(text):
         return text if is_open else text.removeprefix(OPEN)
 
     text = pathlib.Path(ROOT, "README.md").read_text(encoding="utf-8")
     first_command(cluster, line_for(re.search(r"^\| \[container\S* \| `(.*?)`", text, re.M)[1]))
+    with second_project(cluster, line_for(OPEN)):
+        kill_and_add(cluster, is_open, line_for)
+
+
+def kill_and_add(cluster, is_open, line_for):
+    """Runs the lines one by one, and looks at the cluster between them."""
     up, alias, *lines = blocks("README.md", "Kill a node, add a broker")[0].splitlines()
     lines = iter(lines)
 
