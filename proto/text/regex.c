@@ -14,7 +14,7 @@
 #define RE2_CODE_MAX     16384 /* bytes of compiled code; limits the cost of matching a name */
 #define NEST_MAX         250
 #define NAME_STEPS_MAX   1000000
-#define RULE_STEPS_MAX   100000 /* a subject that needs more matches no rule */
+#define RULE_STEPS_MAX   100000
 #define SEARCH_HEAP_KIB  32
 #define WORKSPACE_MARGIN 8192
 #define CASE_ROOM        3 /* one letter may become this many in the other case */
@@ -103,19 +103,18 @@ void regex_free(struct regex *re)
     free(re);
 }
 
-static bool backtrack(const struct regex *re, struct slice text, size_t from, uint32_t options,
-                      struct slice *groups)
+static int backtrack(const struct regex *re, struct slice text, size_t from, uint32_t options,
+                     struct slice *groups)
 {
     pcre2_match_data *match = pcre2_match_data_create_from_pattern(re->code, NULL);
     CHECK(match != NULL);
     const PCRE2_SIZE *at = pcre2_get_ovector_pointer(match);
-    bool found =
-        pcre2_match(re->code, text.data, text.size, from, options, match, re->context) > 0 &&
-        at[0] >= from && at[1] >= at[0]; /* not so after \K in a lookaround */
+    int rc = pcre2_match(re->code, text.data, text.size, from, options, match, re->context);
+    bool found = rc > 0 && at[0] >= from && at[1] >= at[0]; /* not so after \K in a lookaround */
     for (uint32_t i = 0; found && groups != NULL && i <= regex_groups(re); i++, at += 2)
         groups[i] = at[0] == PCRE2_UNSET ? SLICE_NULL : slice_of(text.data + at[0], at[1] - at[0]);
     pcre2_match_data_free(match);
-    return found;
+    return found ? 1 : rc == PCRE2_ERROR_NOMATCH ? 0 : -1;
 }
 
 bool regex_matches(const struct regex *re, struct slice text)
@@ -123,11 +122,11 @@ bool regex_matches(const struct regex *re, struct slice text)
     if (re->kind == REGEX_TEXT)
         return pcre2_match(re->code, text.data, text.size, 0, 0, re->match, NULL) >= 0;
     if (re->kind == REGEX_RULE)
-        return backtrack(re, text, 0, WHOLE, NULL);
+        return regex_find_whole(re, text, NULL) > 0;
     int rc = pcre2_dfa_match(re->code, text.data, text.size, 0, WHOLE, re->match, re->context,
                              re->workspace, re->workspace_count);
     if (rc < PCRE2_ERROR_NOMATCH && re->kind == REGEX_NAMES) /* such as a back reference */
-        return backtrack(re, text, 0, WHOLE, NULL);
+        return regex_find_whole(re, text, NULL) > 0;
     /* This matcher also succeeds if one alternative matches a part, and another reaches the end. */
     return rc >= 0 && pcre2_get_ovector_pointer(re->match)[1] == text.size;
 }
@@ -139,9 +138,14 @@ uint32_t regex_groups(const struct regex *re)
     return count;
 }
 
-bool regex_find(const struct regex *re, struct slice text, size_t from, struct slice *groups)
+int regex_find(const struct regex *re, struct slice text, size_t from, struct slice *groups)
 {
-    return from <= text.size && backtrack(re, text, from, 0, groups);
+    return from <= text.size ? backtrack(re, text, from, 0, groups) : 0;
+}
+
+int regex_find_whole(const struct regex *re, struct slice text, struct slice *groups)
+{
+    return backtrack(re, text, 0, WHOLE, groups);
 }
 
 int regex_search(struct regex *re, struct slice text, uint32_t steps_max)
@@ -152,7 +156,7 @@ int regex_search(struct regex *re, struct slice text, uint32_t steps_max)
     return rc >= 0 ? 1 : rc == PCRE2_ERROR_NOMATCH ? 0 : -1;
 }
 
-void regex_change_case(struct buffer *text, bool upper)
+bool regex_change_case(struct buffer *text, bool upper)
 {
     pcre2_code *all = compile(REGEX_RULE, SLICE("(?s)^.*$"), NULL);
     struct buffer changed = {0};
@@ -161,9 +165,9 @@ void regex_change_case(struct buffer *text, bool upper)
     int rc = pcre2_substitute(
         all, buffer_slice(text).data, text->size, 0, PCRE2_SUBSTITUTE_EXTENDED, NULL, NULL,
         (PCRE2_SPTR)(upper ? "\\U$0" : "\\L$0"), PCRE2_ZERO_TERMINATED, changed.data, &size);
-    CHECK(rc >= 0);
-    changed.size = size;
+    changed.size = rc >= 0 ? size : 0;
     pcre2_code_free(all);
     buffer_deinit(text);
     *text = changed;
+    return rc >= 0;
 }

@@ -23,13 +23,16 @@ void regex_free(struct regex *re); /* NULL is fine */
 /* Whether the whole text matches, or for REGEX_TEXT a part of it. */
 bool regex_matches(const struct regex *re, struct slice text);
 uint32_t regex_groups(const struct regex *re);
-/* Finds the next match. groups[0] is all of it, and regex_groups() follow. Unused ones are null. */
-bool regex_find(const struct regex *re, struct slice text, size_t from, struct slice *groups);
+/* Finds the next match. groups[0] is all of it, and regex_groups() follow. Unused ones are null.
+ * Returns 1, 0, or -1 if it cannot tell: that takes too many steps, or the text is not UTF-8. */
+int regex_find(const struct regex *re, struct slice text, size_t from, struct slice *groups);
+/* The same for a match of the whole text. `groups` may be NULL. */
+int regex_find_whole(const struct regex *re, struct slice text, struct slice *groups);
 /* 1 if a part of the text matches, or 0. -1 if that takes more steps at one place in the text. It
  * is not thread-safe, and the new limit stays. */
 int regex_search(struct regex *re, struct slice text, uint32_t steps_max);
-/* Changes all letters of valid UTF-8. It is here because PCRE2 has the tables. */
-void regex_change_case(struct buffer *text, bool upper);
+/* Changes all letters. Returns false if the text is not UTF-8. PCRE2 has the tables. */
+bool regex_change_case(struct buffer *text, bool upper);
 
 /* --- regex_syntax.c --- */
 

@@ -173,37 +173,41 @@ static size_t character_size(struct slice text, size_t at)
     return size;
 }
 
-/* Replaces each match, as Java's replaceAll() does. Then it changes the letter case. */
-static void rewrite(const struct rule *r, struct slice subject, struct buffer *out)
+static struct slice *groups_new(const struct rule *r)
 {
-    struct slice *groups =
-        r->pattern != NULL ? mem_alloc(sizeof(*groups) * (regex_groups(r->pattern) + 1)) : NULL;
-    size_t copied = 0, from = 0;
-    while (groups != NULL && regex_find(r->pattern, subject, from, groups)) {
-        size_t start = (size_t)(groups->data - subject.data);
-        buffer_append(out, subject.data + copied, start - copied);
-        replacement_append(r, groups, out);
-        copied = start + groups->size;
-        if (r->once)
-            break;
-        from = copied + (groups->size == 0 ? character_size(subject, copied) : 0);
-    }
-    buffer_append(out, subject.data + copied, subject.size - copied);
-    if (r->letter_case != 0)
-        regex_change_case(out, r->letter_case == 'U');
-    free(groups);
+    return mem_alloc(sizeof(struct slice) * (regex_groups(r->pattern) + 1));
 }
 
+static bool case_change(const struct rule *r, struct buffer *name)
+{
+    return r->letter_case == 0 || regex_change_case(name, r->letter_case == 'U');
+}
+
+/* The name is made of the groups of the whole match. Another search could find a shorter match, and
+ * with it the name of another user. Returns the same as regex_find(). */
+static int rule_apply(const struct rule *r, struct slice subject, struct buffer *name)
+{
+    if (r->pattern == NULL) {
+        buffer_append_slice(name, subject);
+        return 1;
+    }
+    struct slice *groups = groups_new(r);
+    int found = regex_find_whole(r->pattern, subject, groups);
+    if (found > 0)
+        replacement_append(r, groups, name);
+    free(groups);
+    return found > 0 && !case_change(r, name) ? -1 : found;
+}
+
+/* If a rule cannot tell, a later one must not give the client another name. */
 bool principal_rules_apply(const struct principal_rules *rules, struct slice subject,
                            struct buffer *name)
 {
+    int found = 0;
     buffer_clear(name);
-    FOR_EACH (r, rules->items.items, rules->items.count)
-        if (r->pattern == NULL || regex_matches(r->pattern, subject)) {
-            rewrite(r, subject, name);
-            return true;
-        }
-    return false;
+    for (size_t i = 0; found == 0 && i < rules->items.count; i++)
+        found = rule_apply(&rules->items.items[i], subject, name);
+    return found > 0;
 }
 
 /* --- Kerberos --- */
@@ -249,7 +253,7 @@ static bool kerberos_rules_read(struct principal_rules *rules, struct slice rest
     while (valid && slice_next(&rest, ',', &text)) {
         struct rule r = {0};
         valid = slice_equals_text(text, "DEFAULT") ||
-                (regex_find(syntax, text, 0, groups) && kerberos_rule_read(groups, &r));
+                (regex_find(syntax, text, 0, groups) > 0 && kerberos_rule_read(groups, &r));
         vec_push(&rules->items, r);
     }
     regex_free(syntax);
@@ -283,18 +287,38 @@ static int name_split(struct slice name, struct slice parts[PARTS_MAX + 1])
     return is_simple(parts[0]) && is_simple(parts[1]) && is_simple(parts[count]) ? count : 0;
 }
 
-static bool kerberos_rule_apply(const struct rule *r, const struct slice *parts,
-                                struct buffer *name)
+/* Replaces the first match or each one, as sed does. Returns false if a search gives up. */
+static bool substitute(const struct rule *r, struct slice text, struct buffer *out)
+{
+    struct slice *groups = r->pattern != NULL ? groups_new(r) : NULL;
+    size_t copied = 0, from = 0;
+    int found = 0;
+    while (groups != NULL && (found = regex_find(r->pattern, text, from, groups)) > 0) {
+        size_t start = (size_t)(groups->data - text.data);
+        buffer_append(out, text.data + copied, start - copied);
+        replacement_append(r, groups, out);
+        copied = start + groups->size;
+        if (r->once)
+            break;
+        from = copied + (groups->size == 0 ? character_size(text, copied) : 0);
+    }
+    buffer_append(out, text.data + copied, text.size - copied);
+    free(groups);
+    return found >= 0;
+}
+
+/* Returns the same as regex_find(). */
+static int kerberos_rule_apply(const struct rule *r, const struct slice *parts, struct buffer *name)
 {
     struct buffer made = {0};
     for (const char *at = r->format; *at != '\0'; at++)
         buffer_append_slice(&made, *at == '$' ? parts[*++at - '0'] : slice_of(at, 1));
     struct slice text = buffer_slice(&made);
-    bool matches = r->filter == NULL || regex_matches(r->filter, text);
-    if (matches)
-        rewrite(r, text, name);
+    int found = r->filter != NULL ? regex_find_whole(r->filter, text, NULL) : 1;
+    if (found > 0 && !(substitute(r, text, name) && case_change(r, name)))
+        found = -1;
     buffer_deinit(&made);
-    return matches;
+    return found;
 }
 
 bool principal_rules_apply_kerberos(const struct principal_rules *rules, const char *realm,
@@ -308,8 +332,10 @@ bool principal_rules_apply_kerberos(const struct principal_rules *rules, const c
             buffer_append_slice(name, parts[1]);
             return true;
         }
-        if (r->format != NULL && r->parts == count && kerberos_rule_apply(r, parts, name))
-            return is_simple(buffer_slice(name));
+        int found =
+            r->format != NULL && r->parts == count ? kerberos_rule_apply(r, parts, name) : 0;
+        if (found != 0)
+            return found > 0 && is_simple(buffer_slice(name));
     }
     return false;
 }

@@ -49,7 +49,19 @@ TEST(replacements_are_those_of_java)
     assert_name("RULE:CN=(.*)/$10/", "CN=web", "web0");
     assert_name("RULE:CN=(.*)/\\$1/", "CN=web", "$1");
     assert_name("RULE:CN=a\\/(.)/$1/", "CN=a/b", "b");
-    assert_name("RULE:.*/x/", "CN=web", "xx"); /* replaceAll() finds the empty end, too */
+}
+
+TEST(the_name_is_made_of_the_whole_match)
+{
+    assert_name("RULE:CN=(.*?),OU=(.*?)/$1/", "CN=bob,OU=eng", "bob");
+    assert_name("RULE:CN=(.*?),OU=(.*?)/$1/", "CN=adm,OU=in", "adm");
+    assert_name("RULE:.*/x/", "CN=web", "x");
+}
+
+TEST(a_rule_that_gives_up_leaves_no_name_to_a_later_one)
+{
+    assert_name("RULE:(a+)+b/x/,DEFAULT", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaacb", NULL);
+    assert_name("RULE:.*/\xe9/U", "CN=web", NULL);
 }
 
 TEST(a_rule_that_cannot_be_read_is_refused)
@@ -93,6 +105,8 @@ TEST(kerberos_rules_are_those_of_kafka)
     assert_kerberos("RULE:[1:$1]s/a/o/g/U", "banana@X", "BONONO");
     assert_kerberos("RULE:[1:$1@$0],DEFAULT", "alice@ACME", NULL); /* the name keeps an @ */
     assert_kerberos("RULE:[1:$1]s/.*//,DEFAULT", "alice@ACME", NULL);
+    /* The search gives up, so the name would stay as it is. */
+    assert_kerberos("RULE:[1:$1]s/(a+)+b|c/x/", "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaacb@X", NULL);
     static const char *const ODD[] = {"admin",        "@ACME",          "admin/@ACME",
                                       "a/b/c@ACME",   "admin\\@X@ACME", "admin\\/x@ACME",
                                       "admin@ACME@X", "admin\xff@ACME"};
