@@ -160,6 +160,23 @@ static const char *body_check(const struct token_rules *rules, const struct json
     return wrong;
 }
 
+/* The text is a constant, so it names only algorithms that are registered (RFC 7518, RFC 9864). */
+static const char *unsupported(struct slice algorithm)
+{
+#define NAMED(name)                                                                                \
+    {                                                                                              \
+        name, "the token's algorithm " name " is not supported, only " TOKEN_ALGORITHMS            \
+    }
+    static const struct {
+        const char *name, *text;
+    } OTHERS[] = {NAMED("ES512"), NAMED("ES256K"), NAMED("EdDSA"), NAMED("Ed25519"), NAMED("Ed448"),
+                  NAMED("HS256"), NAMED("HS384"),  NAMED("HS512"), NAMED("none")};
+    FOR_EACH (other, OTHERS, ARRAY_COUNT(OTHERS))
+        if (slice_equals_text(algorithm, other->name))
+            return other->text;
+    return "the token's algorithm is not supported, only " TOKEN_ALGORITHMS;
+}
+
 struct token_result token_check(const struct token_rules *rules, const struct token_keys *keys,
                                 struct slice token, int64_t now_s, struct buffer *user)
 {
@@ -177,9 +194,10 @@ struct token_result token_check(const struct token_rules *rules, const struct to
             token_keys_check(keys, text_claim(header, "alg"), text_claim(header, "kid"),
                              p.signed_text, buffer_slice(&signature));
         result.key_unknown = by == TOKEN_KEY_UNKNOWN;
-        result.wrong = by == TOKEN_SIGNED   ? body_check(rules, body, now_s, &result, user)
-                       : result.key_unknown ? "the token is signed by an unknown key"
-                                            : "the token's signature is wrong";
+        result.wrong = by == TOKEN_SIGNED        ? body_check(rules, body, now_s, &result, user)
+                       : by == TOKEN_UNSUPPORTED ? unsupported(text_claim(header, "alg"))
+                       : result.key_unknown      ? "the token is signed by an unknown key"
+                                                 : "the token's signature is wrong";
     }
     buffer_deinit(&signature);
     arena_deinit(&arena);

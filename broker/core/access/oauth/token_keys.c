@@ -59,7 +59,6 @@ static EVP_PKEY *make(const char *type, OSSL_PARAM_BLD *parts)
         key = NULL;
     EVP_PKEY_CTX_free(maker);
     OSSL_PARAM_free(params);
-    OSSL_PARAM_BLD_free(parts);
     return key;
 }
 
@@ -72,10 +71,11 @@ static EVP_PKEY *rsa_make(const struct json *map)
         BIGNUM *modulus = BN_bin2bn(n.data, (int)n.size, NULL);
         BIGNUM *exponent = BN_bin2bn(e.data, (int)e.size, NULL);
         OSSL_PARAM_BLD *parts = OSSL_PARAM_BLD_new();
-        CHECK(modulus != NULL && exponent != NULL && parts != NULL &&
-              OSSL_PARAM_BLD_push_BN(parts, OSSL_PKEY_PARAM_RSA_N, modulus) == 1 &&
-              OSSL_PARAM_BLD_push_BN(parts, OSSL_PKEY_PARAM_RSA_E, exponent) == 1);
-        key = make("RSA", parts);
+        if (modulus != NULL && exponent != NULL && parts != NULL &&
+            OSSL_PARAM_BLD_push_BN(parts, OSSL_PKEY_PARAM_RSA_N, modulus) == 1 &&
+            OSSL_PARAM_BLD_push_BN(parts, OSSL_PKEY_PARAM_RSA_E, exponent) == 1)
+            key = make("RSA", parts);
+        OSSL_PARAM_BLD_free(parts);
         BN_free(modulus);
         BN_free(exponent);
     }
@@ -102,6 +102,7 @@ static EVP_PKEY *curve_make(const struct json *map, const char *curve, size_t si
               OSSL_PARAM_BLD_push_octet_string(parts, OSSL_PKEY_PARAM_PUB_KEY, point.data,
                                                point.size) == 1);
         key = make("EC", parts);
+        OSSL_PARAM_BLD_free(parts);
     }
     buffer_deinit(&x);
     buffer_deinit(&y);
@@ -221,7 +222,7 @@ enum token_signed token_keys_check(const struct token_keys *keys, struct slice a
         if (slice_equals_text(algorithm, ALGORITHMS[i].name))
             a = &ALGORITHMS[i];
     if (a == NULL)
-        return TOKEN_FORGED;
+        return TOKEN_UNSUPPORTED;
     const struct token_key *k = find(keys, id);
     if (k == NULL)
         return TOKEN_KEY_UNKNOWN;

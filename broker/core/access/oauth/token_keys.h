@@ -10,6 +10,8 @@
 #include "proto/base/check.h"
 #include "proto/base/slice.h"
 
+#define TOKEN_ALGORITHMS "RS256, RS384, RS512, PS256, PS384, PS512, ES256 and ES384"
+
 struct token_keys;
 
 /* Returns NULL if the text is no key set, or has no key that can be used. */
@@ -18,8 +20,9 @@ void token_keys_free(struct token_keys *keys); /* NULL is allowed */
 
 enum token_signed {
     TOKEN_SIGNED,
-    TOKEN_FORGED,     /* wrong signature, or an algorithm that is not allowed */
-    TOKEN_KEY_UNKNOWN /* newer keys may have it */
+    TOKEN_FORGED,      /* wrong signature, or an algorithm that does not fit the key */
+    TOKEN_UNSUPPORTED, /* its algorithm is none of TOKEN_ALGORITHMS */
+    TOKEN_KEY_UNKNOWN  /* newer keys may have it */
 };
 
 /* `id` is the token's `kid`. It may be null if there is only one key. */

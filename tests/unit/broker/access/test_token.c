@@ -51,8 +51,9 @@ TEST(a_good_token_has_a_user_and_an_end)
 TEST(who_signed_it_is_checked)
 {
     static const char FORGED[] = "the token's signature is wrong";
-    assert_wrong(NONE, 1500, FORGED);
-    assert_wrong(HMAC, 1500, FORGED); /* with the public key as the secret */
+    assert_wrong(NONE, 1500, "the token's algorithm none is not supported, only " TOKEN_ALGORITHMS);
+    assert_wrong(HMAC, 1500, /* with the public key as the secret */
+                 "the token's algorithm HS256 is not supported, only " TOKEN_ALGORITHMS);
     assert_wrong(OTHER_KEY, 1500, FORGED);
     assert_wrong(OTHER_ALGORITHM, 1500, FORGED);
     assert_wrong(UNKNOWN_KEY, 1500, "the token is signed by an unknown key");
