@@ -41,9 +41,11 @@ static X509 *unsigned_new(const char *name, EVP_PKEY *key, int days)
     CHECK(ASN1_INTEGER_set_uint64(X509_get_serialNumber(x), serial | 1) == 1);
     CHECK(X509_time_adj_ex(X509_getm_notBefore(x), -1, 0, NULL) != NULL);
     CHECK(X509_time_adj_ex(X509_getm_notAfter(x), days, 0, NULL) != NULL);
-    CHECK(X509_NAME_add_entry_by_txt(X509_get_subject_name(x), "CN", MBSTRING_ASC,
-                                     (const unsigned char *)name, -1, -1, 0) == 1);
-    CHECK(X509_set_pubkey(x, key) == 1);
+    X509_NAME *subject = X509_NAME_new();
+    CHECK(X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC, (const unsigned char *)name, -1,
+                                     -1, 0) == 1);
+    CHECK(X509_set_subject_name(x, subject) == 1 && X509_set_pubkey(x, key) == 1);
+    X509_NAME_free(subject);
     return x;
 }
 

@@ -151,9 +151,8 @@ static int show_again(SSL_CTX *context, SSL_CTX *former)
     STACK_OF(X509) *chain = NULL;
     X509 *own = SSL_CTX_get0_certificate(former);
     SSL_CTX_get0_chain_certs(former, &chain);
-    CHECK(own == NULL ||
-          SSL_CTX_use_cert_and_key(context, own, SSL_CTX_get0_privatekey(former), chain, 1) == 1);
-    return 0;
+    EVP_PKEY *key = SSL_CTX_get0_privatekey(former);
+    return own == NULL || SSL_CTX_use_cert_and_key(context, own, key, chain, 1) == 1 ? 0 : -EINVAL;
 }
 
 /* Loads the certificates that this side trusts. */

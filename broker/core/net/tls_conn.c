@@ -34,21 +34,35 @@ void tls_conn_serve(struct tls_conn *c, bool asks)
     SSL_set_accept_state(c->ssl);
 }
 
-void tls_conn_call(struct tls_conn *c, const char *host, bool check_host)
+static bool is_numeric(const char *host)
 {
     struct in6_addr address;
+    return inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1;
+}
+
+bool tls_expect_host(X509_VERIFY_PARAM *wanted, const char *host)
+{
+    return *host != '\0' && (is_numeric(host) ? X509_VERIFY_PARAM_set1_ip_asc(wanted, host)
+                                              : X509_VERIFY_PARAM_set1_host(wanted, host, 0)) == 1;
+}
+
+static int refuse_host(int good, X509_STORE_CTX *check)
+{
+    (void)good;
+    X509_STORE_CTX_set_error(check, X509_V_ERR_HOSTNAME_MISMATCH);
+    return 0;
+}
+
+void tls_conn_call(struct tls_conn *c, const char *host, bool check_host)
+{
     SSL_set_connect_state(c->ssl);
     if (host == NULL)
         return;
-    bool numeric =
-        inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1;
-    if (!numeric)
+    if (!is_numeric(host))
         SSL_set_tlsext_host_name(c->ssl, host);
-    if (!check_host)
-        return;
-    X509_VERIFY_PARAM *wanted = SSL_get0_param(c->ssl);
-    CHECK((numeric ? X509_VERIFY_PARAM_set1_ip_asc(wanted, host)
-                   : X509_VERIFY_PARAM_set1_host(wanted, host, 0)) == 1);
+    /* Another cluster may advertise any text. No certificate is for a name that OpenSSL refuses. */
+    if (check_host && !tls_expect_host(SSL_get0_param(c->ssl), host))
+        SSL_set_verify(c->ssl, SSL_VERIFY_PEER, refuse_host);
 }
 
 SSL *tls_conn_share(struct tls_conn *c)

@@ -92,3 +92,5 @@ void tls_conn_serve(struct tls_conn *c, bool asks);
 int32_t tls_conn_node_by(const struct tls_conn *c, const SSL_CTX *nodes);
 /* With check_host, the other side's certificate must be for `host`. */
 void tls_conn_call(struct tls_conn *c, const char *host, bool check_host);
+/* Makes a verification demand this name or address. Returns false if OpenSSL refuses it. */
+bool tls_expect_host(X509_VERIFY_PARAM *wanted, const char *host) MUST_CHECK;

@@ -30,28 +30,22 @@ static int32_t number_of(struct slice text)
     return id < INT32_MAX ? (int32_t)id : -1;
 }
 
+static struct slice value_of(const X509_NAME_ENTRY *entry)
+{
+    return tls_string_bytes(X509_NAME_ENTRY_get_data(entry));
+}
+
 /* Returns the id in the subject's CN=node-ID, or -1. */
 static int32_t id_of(const X509_NAME *subject)
 {
-    static const char PREFIX[] = "node-";
-    char text[32];
+    struct slice prefix = SLICE("node-");
     int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
     if (at < 0 || X509_NAME_get_index_by_NID(subject, NID_commonName, at) >= 0)
         return -1; /* with two CNs, the two sides could use different ones */
-    int size = X509_NAME_get_text_by_NID(subject, NID_commonName, text, sizeof(text));
-    if (size < (int)sizeof(PREFIX) || strncmp(text, PREFIX, sizeof(PREFIX) - 1) != 0)
+    struct slice name = value_of(X509_NAME_get_entry(subject, at));
+    if (name.size <= prefix.size || memcmp(name.data, prefix.data, prefix.size) != 0)
         return -1;
-    return number_of(slice_of(text + sizeof(PREFIX) - 1, (size_t)size - (sizeof(PREFIX) - 1)));
-}
-
-static struct slice text_of(const ASN1_STRING *value)
-{
-    return slice_of(ASN1_STRING_get0_data(value), (size_t)ASN1_STRING_length(value));
-}
-
-static struct slice value_of(const X509_NAME_ENTRY *entry)
-{
-    return text_of(X509_NAME_ENTRY_get_data(entry));
+    return number_of(slice_of(name.data + prefix.size, name.size - prefix.size));
 }
 
 static bool differ_only_in_cn(const X509_NAME *a, const X509_NAME *b)
@@ -137,7 +131,7 @@ static int32_t listed_id(const struct config *c, X509 *certificate)
     for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
         const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
         if (name->type == GEN_DNS)
-            id = list_match(c, CONFIG_NODE_HOSTS, text_of(name->d.dNSName), id);
+            id = list_match(c, CONFIG_NODE_HOSTS, tls_string_bytes(name->d.dNSName), id);
     }
     GENERAL_NAMES_free(names);
     return id;

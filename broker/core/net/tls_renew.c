@@ -12,6 +12,7 @@
 
 #include "broker/core/net/tls_internal.h"
 #include "coord/image/image.h"
+#include "proto/base/clock.h"
 
 #define LOOK_MS 2000
 
@@ -74,10 +75,23 @@ static const char *chain_flaw(SSL_CTX *former, SSL_CTX *next, bool same)
     return NULL;
 }
 
+static int only_host_counts(int good, X509_STORE_CTX *check)
+{
+    int err = X509_STORE_CTX_get_error(check);
+    return good || (err != X509_V_ERR_HOSTNAME_MISMATCH && err != X509_V_ERR_IP_ADDRESS_MISMATCH);
+}
+
 static bool is_for_host(X509 *certificate, const char *host)
 {
-    return X509_check_ip_asc(certificate, host, 0) == 1 ||
-           (*host != '\0' && X509_check_host(certificate, host, 0, 0, NULL) == 1);
+    X509_STORE_CTX *check = X509_STORE_CTX_new();
+    bool can = check != NULL && X509_STORE_CTX_init(check, NULL, certificate, NULL) == 1 &&
+               tls_expect_host(X509_STORE_CTX_get0_param(check), host);
+    if (can)
+        X509_STORE_CTX_set_verify_cb(check, only_host_counts);
+    bool is = can && X509_verify_cert(check) == 1;
+    X509_STORE_CTX_free(check);
+    ERR_clear_error();
+    return is;
 }
 
 /* Returns true if only the former certificate is for the host that clients connect to. */
@@ -109,9 +123,10 @@ static const char *certificate_flaw(const struct tls *t, SSL_CTX *former, SSL_CT
     X509 *was = SSL_CTX_get0_certificate(former), *own = SSL_CTX_get0_certificate(next);
     int32_t id = (int32_t)config_number(t->config, CONFIG_NODE_ID);
     int purpose = t->connects ? X509_PURPOSE_SSL_CLIENT : X509_PURPOSE_SSL_SERVER;
-    if (X509_cmp_current_time(X509_get0_notAfter(own)) <= 0)
+    time_t now = (time_t)(clock_wall_ms() / 1000);
+    if (ASN1_TIME_cmp_time_t(X509_get0_notAfter(own), now) <= 0)
         return "the certificate has expired";
-    if (X509_cmp_current_time(X509_get0_notBefore(own)) >= 0)
+    if (ASN1_TIME_cmp_time_t(X509_get0_notBefore(own), now) > 0)
         return "the certificate is not valid yet";
     if (X509_check_purpose(was, purpose, 0) == 1 && X509_check_purpose(own, purpose, 0) != 1)
         return t->connects ? "the certificate is not valid for clients"

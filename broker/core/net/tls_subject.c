@@ -5,6 +5,7 @@
 #include <openssl/objects.h>
 #include <stdlib.h>
 
+#include "proto/base/utf8.h"
 #include "proto/base/vec.h"
 
 /* Other types are written as numbers, with the value in hexadecimal. */
@@ -28,6 +29,15 @@ static const char *keyword_of(const ASN1_OBJECT *type)
     return NULL;
 }
 
+struct slice tls_string_bytes(const ASN1_STRING *value)
+{
+#if OPENSSL_VERSION_PREREQ(4, 1)
+    return slice_of(ASN1_STRING_get0_data(value), ASN1_STRING_get_length(value));
+#else
+    return slice_of(ASN1_STRING_get0_data(value), (size_t)ASN1_STRING_length(value));
+#endif
+}
+
 /* Java takes the bytes of all these types for UTF-8. What is not UTF-8 is written in hexadecimal
  * here, so that two names never become the same text. */
 static bool is_text(const ASN1_STRING *value)
@@ -37,28 +47,23 @@ static bool is_text(const ASN1_STRING *value)
     case V_ASN1_PRINTABLESTRING:
     case V_ASN1_T61STRING:
     case V_ASN1_IA5STRING:
-        break;
+        return utf8_is_valid(tls_string_bytes(value));
     default:
         return false;
     }
-    const unsigned char *at = ASN1_STRING_get0_data(value);
-    unsigned long code;
-    for (int left = ASN1_STRING_length(value), used; left > 0; left -= used, at += used)
-        if ((used = UTF8_getc(at, left, &code)) <= 0)
-            return false;
-    return true;
 }
 
 static void append_hex(struct buffer *out, const ASN1_STRING *value)
 {
     unsigned char *der = NULL;
     ASN1_TYPE *whole = ASN1_TYPE_new();
-    CHECK(whole != NULL && ASN1_TYPE_set1(whole, ASN1_STRING_type(value), value) == 1);
-    int size = i2d_ASN1_TYPE(whole, &der);
-    CHECK(size > 0);
-    buffer_printf(out, "#");
-    for (int i = 0; i < size; i++)
-        buffer_printf(out, "%02x", der[i]);
+    bool is_set = whole != NULL && ASN1_TYPE_set1(whole, ASN1_STRING_type(value), value) == 1;
+    int size = is_set ? i2d_ASN1_TYPE(whole, &der) : 0;
+    /* A value that OpenSSL cannot write again still gets a text of its own. */
+    struct slice bytes = size > 0 ? slice_of(der, (size_t)size) : tls_string_bytes(value);
+    buffer_printf(out, size > 0 ? "#" : "##");
+    for (size_t i = 0; i < bytes.size; i++)
+        buffer_printf(out, "%02x", bytes.data[i]);
     OPENSSL_free(der);
     ASN1_TYPE_free(whole);
 }
@@ -96,7 +101,7 @@ static void append_entry(struct buffer *out, const X509_NAME_ENTRY *entry)
         OBJ_obj2txt(number, sizeof(number), type, 1);
     buffer_printf(out, "%s=", keyword != NULL ? keyword : number);
     if (keyword != NULL && is_text(value))
-        append_text(out, ASN1_STRING_get0_data(value), ASN1_STRING_length(value));
+        append_text(out, ASN1_STRING_get0_data(value), (int)tls_string_bytes(value).size);
     else
         append_hex(out, value);
 }

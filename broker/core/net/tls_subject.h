@@ -8,3 +8,5 @@
 /* Appends the subject as Java's X500Principal.getName() writes it, because ACLs and mapping rules
  * were written for that: "CN=web,OU=Shop,O=Acme". The text has no NUL. */
 void tls_subject_text(const X509_NAME *name, struct buffer *out);
+/* The bytes of a value in a certificate. */
+struct slice tls_string_bytes(const ASN1_STRING *value);

@@ -33,8 +33,10 @@ static X509 *sign(const char *name, EVP_PKEY *key)
     ASN1_INTEGER_set(X509_get_serialNumber(c), 1);
     X509_gmtime_adj(X509_getm_notBefore(c), -60);
     X509_gmtime_adj(X509_getm_notAfter(c), 3600);
-    X509_NAME_add_entry_by_txt(X509_get_subject_name(c), "CN", MBSTRING_ASC,
-                               (const unsigned char *)name, -1, -1, 0);
+    X509_NAME *subject = X509_NAME_new();
+    X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_ASC, (const unsigned char *)name, -1, -1, 0);
+    X509_set_subject_name(c, subject);
+    X509_NAME_free(subject);
     X509_set_pubkey(c, key);
     bool first = authority == NULL;
     X509_set_issuer_name(c, X509_get_subject_name(first ? c : authority));
