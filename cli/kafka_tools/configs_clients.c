@@ -167,7 +167,8 @@ static int password_salt(struct tool_call *t, const struct pair *given,
     out->iterations = (int32_t)iterations;
     out->salt = slice_of(salt, scram_salt_make(random, salt));
     out->salted_password = slice_of(salted, scram_hash_size(out->mechanism));
-    scram_salt(out->mechanism, slice_from_text(text + 9), out->salt, out->iterations, salted);
+    if (!scram_salt(out->mechanism, slice_from_text(text + 9), out->salt, out->iterations, salted))
+        return say(STATUS_USAGE, SCRAM_REFUSED);
     return STATUS_DONE;
 }
 

@@ -98,8 +98,11 @@ int new_password_read(const char *user, struct new_password *out)
             .iterations = SCRAM_ITERATIONS,
             .salt = slice_of(out->salt[i], scram_salt_make(random, out->salt[i])),
             .salted_password = slice_of(out->salted[i], scram_hash_size(mechanism))};
-        scram_salt(mechanism, slice_from_text(password), out->items[i].salt, SCRAM_ITERATIONS,
-                   out->salted[i]);
+        if (!scram_salt(mechanism, slice_from_text(password), out->items[i].salt, SCRAM_ITERATIONS,
+                        out->salted[i])) {
+            fputs("millrace: " SCRAM_REFUSED "\n", stderr);
+            rc = -EINVAL;
+        }
     }
     OPENSSL_cleanse(password, sizeof(password));
     return rc;

@@ -213,18 +213,20 @@ static int admin_write(const struct secrets *s)
     return rc;
 }
 
-/* Appends the value for create.users. */
-static void first_users_append(struct buffer *out, const char *password)
+/* Appends the value for create.users. Returns false if OpenSSL refuses the password. */
+static bool first_users_append(struct buffer *out, const char *password)
 {
     uint8_t random[SCRAM_SALT_RANDOM], digits[SCRAM_SALT_MAX], salted[SCRAM_HASH_MAX];
     rng_system_bytes(random, sizeof(random));
     struct slice salt = slice_of(digits, scram_salt_make(random, digits));
-    scram_salt(SCRAM_SHA_512, slice_from_text(password), salt, SCRAM_ITERATIONS, salted);
+    if (!scram_salt(SCRAM_SHA_512, slice_from_text(password), salt, SCRAM_ITERATIONS, salted))
+        return false;
     buffer_printf(out, "SCRAM-SHA-512=[name=admin,salt=\"");
     base64_append(out, salt);
     buffer_printf(out, "\",saltedpassword=\"");
     base64_append(out, slice_of(salted, scram_hash_size(SCRAM_SHA_512)));
     buffer_printf(out, "\"]\n");
+    return true;
 }
 
 static int node_write(const struct secrets *s, const struct named_node *node)
@@ -234,7 +236,10 @@ static int node_write(const struct secrets *s, const struct named_node *node)
     if (!certificate_make_node(&s->authority, node->id, buffer_slice(&node->hosts), &pem))
         return refuse("cannot sign with %s/authority.key", s->folder);
     snprintf(name, sizeof(name), "node-%d", node->id);
-    first_users_append(&users, s->password);
+    if (!first_users_append(&users, s->password)) {
+        buffer_deinit(&pem);
+        return refuse("%s/admin.password: " SCRAM_REFUSED, s->folder);
+    }
     bool done = folder_make(path_of(s->folder, name, folder)) == 0 &&
                 file_write(folder, "node.pem", &pem) == 0 &&
                 file_write(folder, "authority.pem", &s->trusted) == 0 &&

@@ -106,8 +106,14 @@ int sasl_client_take(struct sasl_client *s, const union sasl_answer *answer, str
     if (is_plain(s) || is_bearer(s))
         return 0;
     buffer_clear(&s->message);
-    if (s->answers == 2 && scram_answer(&s->scram, s->password, out->auth_bytes, &s->message) == 0)
+    int rc =
+        s->answers == 2 ? scram_answer(&s->scram, s->password, out->auth_bytes, &s->message) : -1;
+    if (rc == 0)
         return send_message(s);
+    if (rc == -EACCES) {
+        buffer_printf(why, "OpenSSL refuses the password or its salt, as in FIPS mode short ones");
+        return rc;
+    }
     if (s->answers == 3 && scram_check(&s->scram, out->auth_bytes) == 0)
         return 0;
     buffer_printf(why, "%s",

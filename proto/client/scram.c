@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <openssl/crypto.h>
+#include <openssl/err.h>
 #include <openssl/hmac.h>
 #include <stdlib.h>
 
@@ -92,8 +93,12 @@ int scram_answer(struct scram *s, const char *password, struct slice server_firs
         buffer_deinit(&salt_bytes);
         return -EBADMSG;
     }
-    CHECK(PKCS5_PBKDF2_HMAC(password, -1, salt_bytes.data, (int)salt_bytes.size, (int)iterations,
-                            s->hash, EVP_MD_get_size(s->hash), salted) == 1);
+    if (PKCS5_PBKDF2_HMAC(password, -1, salt_bytes.data, (int)salt_bytes.size, (int)iterations,
+                          s->hash, EVP_MD_get_size(s->hash), salted) != 1) {
+        ERR_clear_error();
+        buffer_deinit(&salt_bytes);
+        return -EACCES;
+    }
     buffer_printf(&message, "c=biws,r=" SLICE_FMT, SLICE_ARG(nonce));
     prove(s, salted, server_first, &message);
     buffer_append_slice(out, buffer_slice(&message));

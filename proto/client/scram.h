@@ -22,7 +22,8 @@ void scram_deinit(struct scram *s);
 /* `mechanism` is SCRAM-SHA-256 or SCRAM-SHA-512. The message is appended to `out`. */
 void scram_begin(struct scram *s, const char *mechanism, const char *user, const char *nonce,
                  struct buffer *out);
-/* 0, or -EBADMSG if the server's message is wrong, or asks for more than 1,000,000 iterations. */
+/* 0, or -EBADMSG if the server's message is wrong, or asks for more than 1,000,000 iterations.
+ * -EACCES: OpenSSL refuses the password or the salt. */
 int scram_answer(struct scram *s, const char *password, struct slice server_first,
                  struct buffer *out) MUST_CHECK;
 /* 0 or -EBADMSG. */

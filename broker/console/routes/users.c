@@ -43,7 +43,8 @@ static struct alter_user_scram_credentials_upsertion upsertion_of(struct call *c
         .iterations = SCRAM_ITERATIONS,
         .salt = slice_of(salt, scram_salt_make(chance, salt)),
         .salted_password = slice_of(salted, scram_hash_size(mechanism))};
-    scram_salt(mechanism, password, u.salt, u.iterations, salted);
+    if (!scram_salt(mechanism, password, u.salt, u.iterations, salted))
+        call_check(c, ERR_UNACCEPTABLE_CREDENTIAL, SLICE(SCRAM_REFUSED));
     return u;
 }
 
@@ -67,7 +68,7 @@ static void user_replace(struct call *c, struct slice password, int only)
                 (struct alter_user_scram_credentials_deletion){.name = name, .mechanism = m};
     }
     const struct alter_user_scram_credentials_response *out =
-        ask_here(c, API_ALTER_USER_SCRAM_CREDENTIALS, &in);
+        call_ok(c) ? ask_here(c, API_ALTER_USER_SCRAM_CREDENTIALS, &in) : NULL;
     if (out != NULL && ask_has(c, out->results_count, 1))
         call_check(c, out->results->error_code, out->results->error_message);
 }

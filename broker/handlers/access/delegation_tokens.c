@@ -36,7 +36,8 @@ static enum error_code check_client(const struct request *req)
     if (slice_equal(user_of(req), PRINCIPAL_ANONYMOUS) || login_is_delegated(req->conn->login) ||
         login_is_removed(req))
         return ERR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
-    if (delegation_rules_of(req->parts->config).secret.size == 0)
+    struct slice secret = delegation_rules_of(req->parts->config).secret;
+    if (secret.size == 0 || delegation_proof_of(secret, USER).refused)
         return ERR_DELEGATION_TOKEN_AUTH_DISABLED;
     return req->image != NULL ? ERR_NONE : ERR_REQUEST_TIMED_OUT;
 }

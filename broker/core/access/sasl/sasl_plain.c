@@ -82,7 +82,7 @@ static void credential_take(struct sasl_exchange *x, const struct image *img, bo
     x->scram.keys.size = scram_hash_size(x->scram.mechanism);
     x->scram.known = known && c.stored_key.size == x->scram.keys.size;
     x->iterations = x->scram.known ? c.iterations : SCRAM_ITERATIONS;
-    buffer_append_slice(&x->salt, c.salt);
+    buffer_append_slice(&x->salt, known ? c.salt : SLICE("as long as a salt that is made"));
     if (x->scram.known)
         memcpy(x->scram.keys.stored_key, c.stored_key.data, x->scram.keys.size);
 }
@@ -110,7 +110,8 @@ static enum sasl_progress work(struct sasl_exchange *x)
     uint8_t salted[SCRAM_HASH_MAX], hash[SCRAM_HASH_MAX];
     int mechanism = x->scram.mechanism;
     struct slice password = buffer_slice(&x->password);
-    scram_salt(mechanism, password, buffer_slice(&x->salt), x->iterations, salted);
+    if (!scram_salt(mechanism, password, buffer_slice(&x->salt), x->iterations, salted))
+        return sasl_fail(x, "OpenSSL refuses the password or its salt, as in FIPS mode short ones");
     struct scram_keys made = scram_keys_of(mechanism, salted);
     OPENSSL_cleanse(salted, sizeof(salted));
     if (CRYPTO_memcmp(made.stored_key, x->scram.keys.stored_key, made.size) != 0 || !x->scram.known)

@@ -18,7 +18,7 @@ struct delegation_rules delegation_rules_of(const struct config *c)
 struct delegation_proof delegation_proof_of(struct slice secret, struct slice id)
 {
     struct delegation_proof proof;
-    scram_hmac(SCRAM_SHA_512, secret, id, proof.hmac);
+    proof.refused = !scram_hmac(SCRAM_SHA_512, secret, id, proof.hmac);
     scram_hash(SCRAM_SHA_256, slice_of(proof.hmac, sizeof(proof.hmac)), proof.fingerprint);
     return proof;
 }

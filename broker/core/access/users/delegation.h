@@ -20,6 +20,7 @@ struct delegation_rules {
 struct delegation_rules delegation_rules_of(const struct config *c);
 
 struct delegation_proof {
+    bool refused; /* by OpenSSL, for a short secret; it proves nothing then */
     uint8_t hmac[DELEGATION_HMAC_SIZE];
     uint8_t fingerprint[DELEGATION_FINGERPRINT_SIZE];
 };

@@ -97,16 +97,6 @@ static struct image_user make(struct arena *arena, struct slice name, int mechan
                        .iterations = iterations}};
 }
 
-static struct image_user from_password(struct arena *arena, const struct fields *f, int mechanism,
-                                       struct slice salt, int32_t iterations)
-{
-    uint8_t salted[SCRAM_HASH_MAX];
-    scram_salt(mechanism, f->password, salt, iterations, salted);
-    struct image_user user = make(arena, f->name, mechanism, salt, salted, iterations);
-    OPENSSL_cleanse(salted, sizeof(salted));
-    return user;
-}
-
 static struct slice random_salt(struct arena *arena)
 {
     uint8_t bytes[SCRAM_SALT_RANDOM], *salt = arena_need(arena, SCRAM_SALT_MAX);
@@ -137,8 +127,11 @@ static const char *user_read(struct slice text, int mechanism, struct arena *are
     if (f.name.size == 0)
         return "a name= for each user";
     if (f.password.size > 0) {
-        *out = from_password(arena, &f, mechanism, salt, (int32_t)iterations);
-        return NULL;
+        uint8_t made[SCRAM_HASH_MAX];
+        bool taken = scram_salt(mechanism, f.password, salt, (int32_t)iterations, made);
+        *out = make(arena, f.name, mechanism, salt, made, (int32_t)iterations);
+        OPENSSL_cleanse(made, sizeof(made));
+        return taken ? NULL : "a password and a salt that are long enough for OpenSSL's FIPS mode";
     }
     struct slice salted = decoded(arena, f.salted);
     if (slice_is_null(f.salt) || salted.size != scram_hash_size(mechanism))

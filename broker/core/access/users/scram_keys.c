@@ -2,11 +2,13 @@
 #include "broker/core/access/users/scram_keys.h"
 
 #include <openssl/crypto.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/hmac.h>
 
 #include "coord/image/image_access.h"
 #include "proto/base/check.h"
+#include "proto/base/rng.h"
 
 static const EVP_MD *hash_of(int mechanism)
 {
@@ -18,10 +20,18 @@ size_t scram_hash_size(int mechanism)
     return mechanism == SCRAM_SHA_512 ? 64 : 32;
 }
 
-void scram_hmac(int mechanism, struct slice key, struct slice text, uint8_t *out)
+static bool refused(int mechanism, uint8_t *out)
 {
-    CHECK(HMAC(hash_of(mechanism), key.data, (int)key.size, text.data, text.size, out, NULL) !=
-          NULL);
+    ERR_clear_error();
+    rng_system_bytes(out, scram_hash_size(mechanism));
+    return false;
+}
+
+bool scram_hmac(int mechanism, struct slice key, struct slice text, uint8_t *out)
+{
+    return HMAC(hash_of(mechanism), key.data, (int)key.size, text.data, text.size, out, NULL) !=
+               NULL ||
+           refused(mechanism, out);
 }
 
 void scram_hash(int mechanism, struct slice text, uint8_t *out)
@@ -29,12 +39,13 @@ void scram_hash(int mechanism, struct slice text, uint8_t *out)
     CHECK(EVP_Digest(text.data, text.size, out, NULL, hash_of(mechanism), NULL) == 1);
 }
 
-void scram_salt(int mechanism, struct slice password, struct slice salt, int32_t iterations,
+bool scram_salt(int mechanism, struct slice password, struct slice salt, int32_t iterations,
                 uint8_t *salted)
 {
-    CHECK(PKCS5_PBKDF2_HMAC((const char *)password.data, (int)password.size, salt.data,
-                            (int)salt.size, iterations, hash_of(mechanism),
-                            (int)scram_hash_size(mechanism), salted) == 1);
+    return PKCS5_PBKDF2_HMAC((const char *)password.data, (int)password.size, salt.data,
+                             (int)salt.size, iterations, hash_of(mechanism),
+                             (int)scram_hash_size(mechanism), salted) == 1 ||
+           refused(mechanism, salted);
 }
 
 /* A number of 130 bits in base 36, without zeros before it. */

@@ -21,12 +21,15 @@ struct scram_keys {
 
 /* `mechanism` is enum scram_mechanism (coord/image/image_access.h), in all functions. */
 size_t scram_hash_size(int mechanism);
-/* The keyed hash (HMAC) of the mechanism. `out` has room for scram_hash_size(). */
-void scram_hmac(int mechanism, struct slice key, struct slice text, uint8_t *out);
+/* The keyed hash (HMAC) of the mechanism. `out` has room for scram_hash_size(). In FIPS mode OpenSSL
+ * may refuse a short key. Then it returns false, and `out` is random, so that it equals nothing. */
+bool scram_hmac(int mechanism, struct slice key, struct slice text, uint8_t *out);
 void scram_hash(int mechanism, struct slice text, uint8_t *out);
-/* Takes milliseconds, so it must not run on a NET thread. */
-void scram_salt(int mechanism, struct slice password, struct slice salt, int32_t iterations,
+/* Takes milliseconds, so it must not run on a NET thread. It fails as scram_hmac() does, for a short
+ * password or salt. */
+bool scram_salt(int mechanism, struct slice password, struct slice salt, int32_t iterations,
                 uint8_t *salted);
+#define SCRAM_REFUSED "OpenSSL refuses this password; in FIPS mode it needs 8 bytes or more"
 /* Makes a salt that looks like those of Kafka's tools, and returns its size. All salts that this
  * program makes look alike, so that one does not tell whether its user exists. */
 size_t scram_salt_make(const uint8_t random[SCRAM_SALT_RANDOM], uint8_t salt[SCRAM_SALT_MAX]);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <openssl/err.h>
 #include <openssl/evp.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -22,12 +23,16 @@ struct span {
     int64_t position;
 };
 
+/* Returns NULL if OpenSSL refuses the secret. */
 static EVP_CIPHER_CTX *cipher_new(const char *secret, const uint8_t head[HEAD_SIZE], bool encrypts)
 {
     uint8_t made[KEY_SIZE + NONCE_SIZE];
+    if (PKCS5_PBKDF2_HMAC(secret, -1, head, HEAD_SIZE, ITERATIONS, EVP_sha512(), sizeof(made),
+                          made) != 1) {
+        ERR_clear_error();
+        return NULL;
+    }
     EVP_CIPHER_CTX *cipher = EVP_CIPHER_CTX_new();
-    CHECK(PKCS5_PBKDF2_HMAC(secret, -1, head, HEAD_SIZE, ITERATIONS, EVP_sha512(), sizeof(made),
-                            made) == 1);
     CHECK(EVP_CipherInit_ex(cipher, EVP_aes_256_gcm(), NULL, made, made + KEY_SIZE, encrypts) == 1);
     OPENSSL_cleanse(made, sizeof(made));
     return cipher;
@@ -56,6 +61,8 @@ int64_t seal_close(const char *secret, struct fs_file from, struct fs_file to)
     int none;
     rng_system_bytes(head + 1, HEAD_SIZE - 1);
     EVP_CIPHER_CTX *cipher = cipher_new(secret, head, true);
+    if (cipher == NULL)
+        return -EKEYREJECTED;
     int err = size < 0 ? (int)size : fs_write_at(&fs_real, to, head, HEAD_SIZE, 0);
     if (err == 0)
         err = pass(cipher, (struct span){from, 0}, (struct span){to, HEAD_SIZE}, size);
@@ -76,6 +83,8 @@ int64_t seal_open(const char *secret, struct fs_file from, struct fs_file to)
         fs_real.read(NULL, from, tag, TAG_SIZE, HEAD_SIZE + size) != TAG_SIZE)
         return -EBADMSG;
     EVP_CIPHER_CTX *cipher = cipher_new(secret, head, false);
+    if (cipher == NULL)
+        return -EKEYREJECTED;
     int err = pass(cipher, (struct span){from, HEAD_SIZE}, (struct span){to, 0}, size);
     if (err == 0 && (EVP_CIPHER_CTX_ctrl(cipher, EVP_CTRL_AEAD_SET_TAG, TAG_SIZE, tag) != 1 ||
                      EVP_CipherFinal_ex(cipher, tag, &none) != 1))

@@ -11,7 +11,8 @@
 
 #define SEAL_SECRET_MIN 16 /* characters */
 
-/* Both return the size that they wrote, or -errno. `to` is empty. */
+/* Both return the size that they wrote, or -errno. `to` is empty. -EKEYREJECTED: OpenSSL
+ * refuses the secret, as in FIPS mode an empty one. */
 int64_t seal_close(const char *secret, struct fs_file from, struct fs_file to) MUST_CHECK;
 /* -EBADMSG: the secret is wrong, or the file is damaged. */
 int64_t seal_open(const char *secret, struct fs_file from, struct fs_file to) MUST_CHECK;

@@ -2,6 +2,7 @@
 #include "broker/features/tier/store/sigv4.h"
 
 #include <ctype.h>
+#include <openssl/err.h>
 #include <openssl/hmac.h>
 #include <openssl/sha.h>
 #include <stdio.h>
@@ -72,7 +73,11 @@ void sigv4_sign(const struct sigv4_request *r, const struct aws_keys *keys, stru
     uint8_t digest[SHA256_DIGEST_LENGTH];
     int size = snprintf(key, sizeof(key), "AWS4%s", keys->secret);
     FOR_EACH (step, steps, ARRAY_COUNT(steps)) {
-        CHECK(HMAC(EVP_sha256(), key, size, step->data, step->size, digest, NULL) != NULL);
+        /* In FIPS mode OpenSSL may refuse a short secret. The store refuses this signature. */
+        if (HMAC(EVP_sha256(), key, size, step->data, step->size, digest, NULL) == NULL) {
+            ERR_clear_error();
+            memset(digest, 0, sizeof(digest));
+        }
         memcpy(key, digest, sizeof(digest));
         size = sizeof(digest);
     }
