@@ -3,7 +3,7 @@
 
 #include <errno.h>
 
-#define ROOM_MIN 4096u
+#define ROOM_MIN ((size_t)4096)
 
 static const char *const names[] = {"uncompressed", "gzip", "snappy", "lz4", "zstd"};
 
@@ -14,44 +14,76 @@ const char *codec_name(int codec)
     return codec >= 0 && codec < (int)ARRAY_COUNT(names) ? names[codec] : NULL;
 }
 
-size_t codec_room(struct buffer *out, size_t start, size_t limit_bytes)
+int codec_pay(struct codec_bill *bill, size_t bytes)
 {
-    size_t used = out->size - start;
-    if (used >= limit_bytes)
+    if (bill == NULL || bytes <= MAX(bill->charge.amount, CODEC_FREE_BYTES))
         return 0;
-    if (out->capacity == out->size)
-        buffer_reserve(out, MIN(limit_bytes - used, MAX(used, (size_t)ROOM_MIN)));
-    return MIN(limit_bytes - used, out->capacity - out->size);
+    if (bytes > bill->bytes_max)
+        return -E2BIG;
+    return charge_set(&bill->charge, bill->payer, bytes) ? 0 : -ENOBUFS;
 }
 
-int codec_decompress(int codec, struct slice in, struct buffer *out, size_t limit_bytes)
+/* It depends on the stream and the settings only, so a batch that is sent again fares the same. */
+static size_t limit_of(const struct codec_output *out)
 {
-    size_t start = out->size;
-    int err = -ENOTSUP;
-    limit_bytes = MIN(limit_bytes, SIZE_MAX / 2); /* the codecs ask for one byte more */
+    if (out->bill == NULL)
+        return out->limit_bytes;
+    size_t most = out->bill->bytes_max;
+    return MIN(out->limit_bytes, most - MIN(out->window_bytes, most - most / 2) - 1);
+}
 
+int codec_room(struct codec_output *out, size_t wanted, size_t *room)
+{
+    struct buffer *b = out->bytes;
+    size_t used = b->size - out->start, limit = limit_of(out);
+    *room = 0;
+    if (used > limit)
+        return -E2BIG;
+    size_t spare = b->capacity - b->size;
+    size_t step = spare > 0 ? MIN(spare, MAX(used, CODEC_FREE_BYTES / 2)) : MAX(used, ROOM_MIN);
+    step = MIN(MAX(step, wanted), limit + 1 - used);
+    int err = codec_pay(out->bill, used + step + MIN(out->window_bytes, used + step));
+    if (err == 0) {
+        buffer_reserve(b, step);
+        *room = step;
+    }
+    return err;
+}
+
+int codec_decompress_paid(int codec, struct slice in, struct buffer *out, size_t limit_bytes,
+                          struct codec_bill *bill)
+{
+    struct codec_output to = {out, out->size, MIN(limit_bytes, SIZE_MAX / 2), .bill = bill};
+    int err = -ENOTSUP;
     switch (codec) {
     case CODEC_NONE:
-        err = in.size > limit_bytes ? -E2BIG : 0;
+        err = in.size > limit_bytes ? -E2BIG : codec_pay(bill, in.size);
         if (err == 0)
             buffer_append_slice(out, in);
         break;
     case CODEC_GZIP:
-        err = gzip_decompress(in, out, limit_bytes);
+        err = gzip_decompress(in, &to);
         break;
     case CODEC_SNAPPY:
-        err = snappy_decompress(in, out, limit_bytes);
+        err = snappy_decompress(in, &to);
         break;
     case CODEC_LZ4:
-        err = lz4_decompress(in, out, limit_bytes);
+        err = lz4_decompress(in, &to);
         break;
     case CODEC_ZSTD:
-        err = zstd_decompress(in, out, limit_bytes);
+        err = zstd_decompress(in, &to);
         break;
     }
+    if (err == 0 && out->size - to.start > limit_of(&to))
+        err = -E2BIG;
     if (err != 0)
-        out->size = start;
+        out->size = to.start;
     return err;
+}
+
+int codec_decompress(int codec, struct slice in, struct buffer *out, size_t limit_bytes)
+{
+    return codec_decompress_paid(codec, in, out, limit_bytes, NULL);
 }
 
 bool codec_java_reads(int codec, struct slice in)

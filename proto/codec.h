@@ -8,6 +8,7 @@
  */
 #pragma once
 
+#include "proto/base/budget.h"
 #include "proto/base/buffer.h"
 #include "proto/base/check.h"
 #include "proto/base/slice.h"
@@ -34,6 +35,23 @@ const char *codec_name(int codec);
  *   -ENOTSUP   there is no such codec */
 int codec_decompress(int codec, struct slice in, struct buffer *out, size_t limit_bytes) MUST_CHECK;
 
+#define CODEC_FREE_BYTES ((size_t)2 << 20) /* so much of it may be taken without a charge */
+
+/* Who pays for the memory that unpacking takes. Its owner ends the charge with the buffers. */
+struct codec_bill {
+    struct payer payer;
+    size_t bytes_max; /* for one batch, with the codec's own memory; CODEC_FREE_BYTES or more */
+    struct charge charge;
+};
+
+/* Raises the charge to `bytes`, before they are taken. `bill` may be NULL.
+ *   -E2BIG     that is more than bytes_max
+ *   -ENOBUFS   the payer's share is used up for now */
+int codec_pay(struct codec_bill *bill, size_t bytes) MUST_CHECK;
+/* Does what codec_decompress() does, and pays as the output grows. */
+int codec_decompress_paid(int codec, struct slice in, struct buffer *out, size_t limit_bytes,
+                          struct codec_bill *bill) MUST_CHECK;
+
 /* Whether Apache Kafka's Java client can read a stream that codec_decompress() has accepted. One
  * batch that it cannot read stops every Java consumer, so producers are held to this. Logs may have
  * such batches, and those stay readable. */
@@ -43,19 +61,29 @@ bool codec_java_reads(int codec, struct slice in);
  * or CODEC_LEVEL_DEFAULT. 0, -ENOTSUP if there is no such codec, or -ENOMEM. */
 int codec_compress(int codec, int level, struct slice in, struct buffer *out) MUST_CHECK;
 
+/* Where a codec puts what it decompresses. */
+struct codec_output {
+    struct buffer *bytes;
+    size_t start; /* their size before */
+    size_t limit_bytes;
+    size_t window_bytes; /* the codec keeps a second copy of so much output */
+    struct codec_bill *bill;
+};
+
+/* Makes room for the next piece of output, and for `wanted` bytes if the limit allows. The last
+ * room ends one byte behind the limit, which tells "too big" from "just fits". Errors are those of
+ * codec_pay(). */
+int codec_room(struct codec_output *out, size_t wanted, size_t *room) MUST_CHECK;
+
 /* The codecs, with one file each. They behave as described above, but codec_decompress() restores
- * out->size after an error. */
-int gzip_decompress(struct slice in, struct buffer *out, size_t limit_bytes) MUST_CHECK;
+ * the size after an error, and notices the byte behind the limit. */
+int gzip_decompress(struct slice in, struct codec_output *out) MUST_CHECK;
 int gzip_compress(int level, struct slice in, struct buffer *out) MUST_CHECK;
-int snappy_decompress(struct slice in, struct buffer *out, size_t limit_bytes) MUST_CHECK;
+int snappy_decompress(struct slice in, struct codec_output *out) MUST_CHECK;
 bool snappy_java_reads(struct slice in);
 int snappy_compress_xerial(struct slice in, struct buffer *out) MUST_CHECK;
-int lz4_decompress(struct slice in, struct buffer *out, size_t limit_bytes) MUST_CHECK;
+int lz4_decompress(struct slice in, struct codec_output *out) MUST_CHECK;
 bool lz4_java_reads(struct slice in);
 int lz4_compress(int level, struct slice in, struct buffer *out) MUST_CHECK;
-int zstd_decompress(struct slice in, struct buffer *out, size_t limit_bytes) MUST_CHECK;
+int zstd_decompress(struct slice in, struct codec_output *out) MUST_CHECK;
 int zstd_compress(int level, struct slice in, struct buffer *out) MUST_CHECK;
-
-/* Makes room for the next piece of output. It doubles the output, but never goes past limit_bytes
- * after `start`. Returns the room in bytes; 0: the limit is reached. */
-size_t codec_room(struct buffer *out, size_t start, size_t limit_bytes);

@@ -7,14 +7,14 @@
 
 #define GZIP_WINDOW (15 + 16) /* 32 KiB, with gzip's header instead of zlib's */
 
-static int inflate_members(z_stream *z, struct buffer *out, size_t limit_bytes)
+static int inflate_members(z_stream *z, struct codec_output *to)
 {
-    size_t start = out->size;
-    for (;;) {
-        /* One byte more than the limit distinguishes "too big" from "just fits". */
-        size_t room = MIN(codec_room(out, start, limit_bytes + 1), (size_t)UINT_MAX);
-        if (room == 0)
-            return -E2BIG;
+    struct buffer *out = to->bytes;
+    for (size_t room;;) {
+        int err = codec_room(to, 0, &room);
+        if (err != 0)
+            return err;
+        room = MIN(room, (size_t)UINT_MAX);
         z->next_out = out->data + out->size;
         z->avail_out = (uInt)room;
 
@@ -27,20 +27,20 @@ static int inflate_members(z_stream *z, struct buffer *out, size_t limit_bytes)
         if (ret != Z_STREAM_END)
             continue;
         if (z->avail_in == 0)
-            return out->size - start > limit_bytes ? -E2BIG : 0;
+            return 0;
         if (inflateReset(z) != Z_OK)
             return -EBADMSG;
     }
 }
 
-int gzip_decompress(struct slice in, struct buffer *out, size_t limit_bytes)
+int gzip_decompress(struct slice in, struct codec_output *out)
 {
     if (in.size > UINT_MAX)
         return -EBADMSG;
     z_stream z = {.next_in = (Bytef *)in.data, .avail_in = (uInt)in.size};
     if (inflateInit2(&z, GZIP_WINDOW) != Z_OK)
         return -ENOMEM;
-    int err = inflate_members(&z, out, limit_bytes);
+    int err = inflate_members(&z, out);
     inflateEnd(&z);
     return err;
 }

@@ -17,13 +17,14 @@
 #define BLOCK_SIZE_MASK    0x7fffffffu /* the highest bit says that a block is not compressed */
 #define LEVEL_MAX          12
 
-static int decompress_frame(LZ4F_dctx *ctx, struct slice in, struct buffer *out, size_t limit_bytes)
+static int decompress_frame(LZ4F_dctx *ctx, struct slice in, struct codec_output *to)
 {
-    size_t start = out->size, hint = 1;
+    struct buffer *out = to->bytes;
+    size_t room, hint = 1;
     while (hint != 0) {
-        size_t room = codec_room(out, start, limit_bytes + 1);
-        if (room == 0)
-            return -E2BIG;
+        int err = codec_room(to, 0, &room);
+        if (err != 0)
+            return err;
         size_t written = room, taken = in.size;
         hint = LZ4F_decompress(ctx, out->data + out->size, &written, in.data, &taken, NULL);
         if (LZ4F_isError(hint))
@@ -33,12 +34,10 @@ static int decompress_frame(LZ4F_dctx *ctx, struct slice in, struct buffer *out,
         out->size += written;
         in = slice_of(in.data + taken, in.size - taken);
     }
-    if (out->size - start > limit_bytes)
-        return -E2BIG;
     return in.size == 0 ? 0 : -EBADMSG;
 }
 
-int lz4_decompress(struct slice in, struct buffer *out, size_t limit_bytes)
+int lz4_decompress(struct slice in, struct codec_output *out)
 {
     if (in.size <= FLG_POSITION || !(in.data[FLG_POSITION] & FLG_INDEPENDENT))
         return -EBADMSG;
@@ -46,7 +45,7 @@ int lz4_decompress(struct slice in, struct buffer *out, size_t limit_bytes)
     LZ4F_dctx *ctx;
     if (LZ4F_isError(LZ4F_createDecompressionContext(&ctx, LZ4F_VERSION)))
         return -ENOMEM;
-    int err = decompress_frame(ctx, in, out, limit_bytes);
+    int err = decompress_frame(ctx, in, out);
     LZ4F_freeDecompressionContext(ctx);
     return err;
 }

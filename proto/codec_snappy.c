@@ -25,26 +25,26 @@ static uint32_t get_u32(const uint8_t *p)
     return (uint32_t)p[0] << 24 | (uint32_t)p[1] << 16 | (uint32_t)p[2] << 8 | p[3];
 }
 
-static int decompress_block(struct slice in, struct buffer *out, size_t limit_bytes)
+static int decompress_block(struct slice in, struct codec_output *out)
 {
-    size_t size;
+    size_t size, room;
     if (snappy_uncompressed_length((const char *)in.data, in.size, &size) != SNAPPY_OK)
         return -EBADMSG;
     if (size > in.size * RATIO_MAX)
         return -EBADMSG; /* the size is false; nothing is allocated for it */
-    if (size > limit_bytes)
-        return -E2BIG;
+    int err = codec_room(out, size + 1, &room);
+    if (err != 0 || room <= size)
+        return err != 0 ? err : -E2BIG;
 
-    char *to = (char *)buffer_reserve(out, size + 1);
+    char *to = (char *)out->bytes->data + out->bytes->size;
     if (snappy_uncompress((const char *)in.data, in.size, to, &size) != SNAPPY_OK)
         return -EBADMSG;
-    out->size += size;
+    out->bytes->size += size;
     return 0;
 }
 
-static int decompress_xerial(struct slice in, struct buffer *out, size_t limit_bytes)
+static int decompress_xerial(struct slice in, struct codec_output *out)
 {
-    size_t start = out->size;
     while (in.size > 0) {
         size_t skip, size = 0;
         if (starts_xerial(in)) {
@@ -56,8 +56,7 @@ static int decompress_xerial(struct slice in, struct buffer *out, size_t limit_b
             skip = 4;
             if (size == 0 || size > in.size - skip)
                 return -EBADMSG;
-            size_t left = limit_bytes - (out->size - start);
-            int err = decompress_block(slice_of(in.data + skip, size), out, left);
+            int err = decompress_block(slice_of(in.data + skip, size), out);
             if (err != 0)
                 return err;
         }
@@ -66,11 +65,11 @@ static int decompress_xerial(struct slice in, struct buffer *out, size_t limit_b
     return 0;
 }
 
-int snappy_decompress(struct slice in, struct buffer *out, size_t limit_bytes)
+int snappy_decompress(struct slice in, struct codec_output *out)
 {
     if (starts_xerial(in))
-        return decompress_xerial(in, out, limit_bytes);
-    return decompress_block(in, out, limit_bytes);
+        return decompress_xerial(in, out);
+    return decompress_block(in, out);
 }
 
 /* Java checks the version of each stream but the first. */

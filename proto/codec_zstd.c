@@ -6,30 +6,33 @@
 
 #define WINDOW_LOG_MAX 27 /* levels 20 to 22 use it; memory is taken only as it is filled */
 
-static int decompress_frames(ZSTD_DCtx *ctx, struct slice from, struct buffer *out,
-                             size_t limit_bytes)
+static int decompress_frames(ZSTD_DCtx *ctx, struct slice from, struct codec_output *out)
 {
-    size_t start = out->size;
     ZSTD_inBuffer in = {from.data, from.size, 0};
-    for (;;) {
-        size_t room = codec_room(out, start, limit_bytes + 1);
-        if (room == 0)
-            return -E2BIG;
-        ZSTD_outBuffer to = {out->data + out->size, room, 0};
+    /* If the frame's size is known and there is room for all of it, zstd needs no window. */
+    unsigned long long content = ZSTD_getFrameContentSize(in.src, in.size);
+    bool is_known = content <= out->limit_bytes && content / 64 <= in.size &&
+                    !ZSTD_isError(ZSTD_findFrameCompressedSize(in.src, in.size));
+    size_t wanted = is_known ? content + 1 : 0;
+    for (size_t room;; wanted = 0) {
+        int err = codec_room(out, wanted, &room);
+        if (err != 0 || room < wanted)
+            return err != 0 ? err : -E2BIG;
+        ZSTD_outBuffer to = {out->bytes->data + out->bytes->size, room, 0};
         size_t taken = in.pos;
         size_t ret = ZSTD_decompressStream(ctx, &to, &in);
         if (ZSTD_isError(ret))
             return -EBADMSG;
-        out->size += to.pos;
+        out->bytes->size += to.pos;
+        out->window_bytes = MAX(out->window_bytes, ZSTD_sizeof_DCtx(ctx));
         if (ret == 0 && in.pos == in.size)
-            break;
+            return 0;
         if (ret != 0 && to.pos == 0 && in.pos == taken)
             return -EBADMSG; /* the input ends within a frame */
     }
-    return out->size - start > limit_bytes ? -E2BIG : 0;
 }
 
-int zstd_decompress(struct slice in, struct buffer *out, size_t limit_bytes)
+int zstd_decompress(struct slice in, struct codec_output *out)
 {
     if (in.size == 0)
         return -EBADMSG;
@@ -38,14 +41,7 @@ int zstd_decompress(struct slice in, struct buffer *out, size_t limit_bytes)
         return -ENOMEM;
     size_t ret = ZSTD_DCtx_setParameter(ctx, ZSTD_d_windowLogMax, WINDOW_LOG_MAX);
     CHECK(!ZSTD_isError(ret));
-
-    /* If the frame's size is known and there is room for all of it, zstd needs no window of its
-     * own. */
-    unsigned long long content = ZSTD_getFrameContentSize(in.data, in.size);
-    if (content <= limit_bytes && content / 64 <= in.size)
-        buffer_reserve(out, (size_t)content + 1);
-
-    int err = decompress_frames(ctx, in, out, limit_bytes);
+    int err = decompress_frames(ctx, in, out);
     ZSTD_freeDCtx(ctx);
     return err;
 }

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "proto/base/crc32c.h"
+#include "proto/base/thread.h"
 
 #define POS_LENGTH        8
 #define POS_LEADER_EPOCH  12
@@ -151,6 +152,34 @@ int batch_body(struct slice batch, const struct batch_header *h, size_t limit_by
     int err = codec_decompress(batch_codec(h), raw, scratch, limit_bytes);
     if (err == 0)
         *body = buffer_slice(scratch);
+    return err;
+}
+
+/* It belongs to the process, as the limit of the memory does. */
+static struct mutex large_turn = {.m = PTHREAD_MUTEX_INITIALIZER};
+
+TS_(no_thread_safety_analysis) void batch_turn_end(struct buffer *scratch)
+{
+    if (scratch->size <= CODEC_FREE_BYTES)
+        return;
+    buffer_deinit(scratch);
+    mutex_unlock(&large_turn);
+}
+
+TS_(no_thread_safety_analysis)
+int batch_body_in_turn(struct slice batch, const struct batch_header *h, size_t limit_bytes,
+                       struct buffer *scratch, struct slice *body)
+{
+    batch_turn_end(scratch);
+    int err = batch_body(batch, h, MIN(limit_bytes, CODEC_FREE_BYTES), scratch, body);
+    if (err != -E2BIG || limit_bytes <= CODEC_FREE_BYTES)
+        return err;
+    mutex_lock(&large_turn);
+    err = batch_body(batch, h, limit_bytes, scratch, body);
+    if (err != 0) {
+        buffer_deinit(scratch);
+        mutex_unlock(&large_turn);
+    }
     return err;
 }
 

@@ -262,11 +262,32 @@ static enum error_code check_records(struct slice body, const struct validate_ru
  * split the batch and send it again. */
 static enum error_code refuse_body(int err, struct validated *out)
 {
+    if (err == -ENOBUFS)
+        return refuse(out, ERR_NOT_LEADER_OR_FOLLOWER,
+                      SLICE("the user's share of client.memory.max.bytes is used up for now"));
     if (err == -E2BIG)
         return refuse(
             out, ERR_MESSAGE_TOO_LARGE,
             SLICE("the record batch is larger than this broker accepts after decompression"));
     return refuse(out, ERR_INVALID_RECORD, SLICE("the records cannot be decompressed"));
+}
+
+static struct slice packed_of(const struct validated *v)
+{
+    return slice_of(v->batch.data + BATCH_HEADER_SIZE, v->batch.size - BATCH_HEADER_SIZE);
+}
+
+static int unpack(const struct validated *v, const struct validate_rules *rules,
+                  struct buffer *scratch, struct slice *body)
+{
+    *body = packed_of(v);
+    if (batch_codec(&v->header) == CODEC_NONE)
+        return 0;
+    buffer_clear(scratch);
+    int err = codec_decompress_paid(batch_codec(&v->header), packed_of(v), scratch,
+                                    rules->decompressed_batch_bytes_max, rules->bill);
+    *body = buffer_slice(scratch);
+    return err;
 }
 
 /* Decides what validated_finish() has to do. */
@@ -298,12 +319,10 @@ enum error_code validate_produce(struct slice records, const struct validate_rul
         return err;
 
     struct slice body;
-    int body_err =
-        batch_body(out->batch, &out->header, rules->decompressed_batch_bytes_max, scratch, &body);
+    int body_err = unpack(out, rules, scratch, &body);
     if (body_err != 0)
         return refuse_body(body_err, out);
-    if (!codec_java_reads(batch_codec(&out->header), slice_of(out->batch.data + BATCH_HEADER_SIZE,
-                                                              out->batch.size - BATCH_HEADER_SIZE)))
+    if (!codec_java_reads(batch_codec(&out->header), packed_of(out)))
         return refuse(out, ERR_INVALID_RECORD,
                       SLICE("the records are compressed in a way that Java clients cannot read"));
     err = check_records(body, rules, now_ms, arena, out);
@@ -313,13 +332,17 @@ enum error_code validate_produce(struct slice records, const struct validate_rul
 }
 
 /* Builds a new batch of the same records, without gaps between their offsets and in the topic's
- * codec. The records were checked before. */
+ * codec. The records were checked before. Of their three copies, two are in memory at a time. */
 static enum error_code rebuild(struct validated *v, const struct validate_rules *rules,
                                struct buffer *scratch, struct buffer *rebuilt)
 {
     const struct batch_header *h = &v->header;
     struct slice body;
-    int err = batch_body(v->batch, h, rules->decompressed_batch_bytes_max, scratch, &body);
+    if (rebuilt->capacity > CODEC_FREE_BYTES)
+        buffer_deinit(rebuilt);
+    int err = unpack(v, rules, scratch, &body);
+    if (err == 0)
+        err = codec_pay(rules->bill, 2 * body.size);
     if (err != 0)
         return refuse_body(err, v);
 
@@ -337,6 +360,8 @@ static enum error_code rebuild(struct validated *v, const struct validate_rules 
                              r.headers_count);
 
     int codec = rules->codec == CODEC_PRODUCER ? batch_codec(h) : rules->codec;
+    if (scratch->capacity > CODEC_FREE_BYTES)
+        buffer_deinit(scratch);
     buffer_clear(rebuilt);
     if (err == 0)
         err = batch_builder_finish(&b, codec, rules->level, rebuilt);

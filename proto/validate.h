@@ -30,6 +30,7 @@ struct validate_rules {
     /* One more check of each record, or NULL. It returns the reason for a refusal, or null. */
     struct slice (*judge)(void *arg, const struct record *r);
     void *judge_arg;
+    struct codec_bill *bill; /* for `scratch` and `rebuilt`; NULL: the node made the batch */
 };
 
 /* Sets Kafka's defaults, for the newest version of the request. */
@@ -55,7 +56,8 @@ struct validated {
 };
 
 /* Checks `records`. A compressed batch is decompressed into `scratch`, which can be reused from
- * call to call. Error texts are in the arena. */
+ * call to call. Error texts are in the arena.
+ *   ERR_NOT_LEADER_OR_FOLLOWER   the bill's payer has no memory now; producers send it again */
 enum error_code validate_produce(struct slice records, const struct validate_rules *rules,
                                  int64_t now_ms, struct arena *arena, struct buffer *scratch,
                                  struct validated *out) MUST_CHECK;

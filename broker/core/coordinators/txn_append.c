@@ -157,6 +157,10 @@ enum error_code txn_appends_keep(struct txn_appends *ts, struct replica *r, stru
 {
     struct request *req = ts->req;
     bool in_frame = batch.data >= req->frame && batch.data < req->frame + req->frame_size;
+    /* A batch in the topic's codec may be far larger than the request. */
+    if (!in_frame && request_room(req) != ERR_NONE)
+        return ERR_NOT_LEADER_OR_FOLLOWER;
+    batch = in_frame ? batch : arena_copy(&req->arena, batch);
     struct txn_append *first = first_of(ts, r, guard->header);
     r = replicas_find(ts->all->replicas, r->topic_id, r->index);
     if (r == NULL)
@@ -165,11 +169,6 @@ enum error_code txn_appends_keep(struct txn_appends *ts, struct replica *r, stru
     *a = (struct txn_append){
         .req = req, .r = r, .batch = batch, .header = *guard->header, .guard = *guard, .out = out};
     list_init(&a->behind);
-    if (!in_frame) {
-        a->copy = mem_alloc(batch.size);
-        memcpy(a->copy, batch.data, batch.size);
-        a->batch.data = a->copy;
-    }
     if (first != NULL) {
         list_push_back(&first->behind, &a->link);
         ts->open++;
@@ -215,7 +214,6 @@ static void settle(struct txn_append *a)
     ts->append(a->req, a);
     list_remove(&a->link);
     replica_unref(a->r);
-    free(a->copy);
     free(a);
 }
 

@@ -43,9 +43,8 @@ struct txn_append {
     struct list link;   /* a first one is in the thread's list, the others in its `behind` */
     struct list behind; /* used in a first one only */
     struct request *req;
-    struct replica *r; /* a counted reference */
-    struct slice batch;
-    uint8_t *copy; /* owned; NULL: the batch is in the request's frame */
+    struct replica *r;  /* a counted reference */
+    struct slice batch; /* in the request's frame or arena */
     struct batch_header header;
     struct txn_guard guard;
     enum error_code err; /* the answer of the metadata log */

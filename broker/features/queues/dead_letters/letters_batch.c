@@ -18,7 +18,14 @@ struct reader {
     bool has_record;
 };
 
-/* The limit for decompressing is the one under which the batch was produced. */
+static void reader_deinit(struct reader *r)
+{
+    batch_turn_end(&r->inflated);
+    buffer_deinit(&r->inflated);
+    buffer_deinit(&r->batch);
+}
+
+/* No batch that was produced is above the limit for decompressing. */
 static enum error_code reader_load(struct reader *r, int64_t offset)
 {
     struct replica_read want = {.current_leader_epoch = -1,
@@ -31,6 +38,7 @@ static enum error_code reader_load(struct reader *r, int64_t offset)
     struct slice rest, batch, body;
     r->rest = record_iter(SLICE(""));
     r->has_record = false;
+    batch_turn_end(&r->inflated);
     r->end_offset = offset + 1;
     enum error_code err = replica_read_whole(r->source, &want, &r->batch);
     rest = buffer_slice(&r->batch);
@@ -40,7 +48,8 @@ static enum error_code reader_load(struct reader *r, int64_t offset)
     if (batch_is_control(&r->header))
         return ERR_NONE;
     replica_rules(r->source, &rules);
-    int rc = batch_body(batch, &r->header, rules.decompressed_batch_bytes_max, &r->inflated, &body);
+    int rc = batch_body_in_turn(batch, &r->header, rules.decompressed_batch_bytes_max, &r->inflated,
+                                &body);
     if (rc != 0)
         return rc == -E2BIG ? ERR_MESSAGE_TOO_LARGE : ERR_CORRUPT_MESSAGE;
     r->rest = record_iter(body);
@@ -96,8 +105,7 @@ enum error_code letters_batch_build(struct letters_batch *b, struct replica *sou
         whole = range_add(b, &builder, &reader, range, &err);
         taken += range->end_offset > range->first_offset;
     }
-    buffer_deinit(&reader.batch);
-    buffer_deinit(&reader.inflated);
+    reader_deinit(&reader);
     b->ranges.count = taken;
     b->count = builder.header.records_count;
     b->too_large = b->count > 0 && !letters_finish(&builder, &b->terms, &b->bytes);
@@ -123,7 +131,6 @@ enum error_code letters_seek(struct replica *source, int64_t *offsets, int32_t c
         if (err == ERR_NONE && record == NULL)
             err = ERR_OFFSET_OUT_OF_RANGE;
     }
-    buffer_deinit(&reader.batch);
-    buffer_deinit(&reader.inflated);
+    reader_deinit(&reader);
     return err;
 }
