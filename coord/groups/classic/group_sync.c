@@ -17,11 +17,12 @@ static enum error_code sync_check(const struct group_classic *g, const struct gr
         return ERR_ILLEGAL_GENERATION;
     if (!slice_is_null(in->protocol_type) && !slice_equal(in->protocol_type, g->protocol_type))
         return ERR_INCONSISTENT_GROUP_PROTOCOL;
+    /* This comes first, because a group that was a consumer group may have named another protocol. */
+    if (g->state == GROUP_PREPARING_REBALANCE)
+        return ERR_REBALANCE_IN_PROGRESS;
     if (!slice_is_null(in->protocol_name) && !slice_equal(in->protocol_name, g->protocol_name))
         return ERR_INCONSISTENT_GROUP_PROTOCOL;
-    if (g->state == GROUP_EMPTY)
-        return ERR_UNKNOWN_MEMBER_ID;
-    return g->state == GROUP_PREPARING_REBALANCE ? ERR_REBALANCE_IN_PROGRESS : ERR_NONE;
+    return g->state == GROUP_EMPTY ? ERR_UNKNOWN_MEMBER_ID : ERR_NONE;
 }
 
 static void assignments_take(struct group_classic *g, const struct group_sync *in,

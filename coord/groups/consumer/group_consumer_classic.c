@@ -202,8 +202,8 @@ static enum error_code sync_check(const struct group_consumer *g, const struct g
         return ERR_ILLEGAL_GENERATION;
     if (!slice_is_null(in->protocol_type) && !slice_equals_text(in->protocol_type, "consumer"))
         return ERR_INCONSISTENT_GROUP_PROTOCOL;
-    if (!slice_is_null(in->protocol_name) &&
-        !slice_equal(in->protocol_name, (*m)->classic.protocols[0].name))
+    /* Its JoinGroup may have been answered by the classic group, which chose any of them. */
+    if (!slice_is_null(in->protocol_name) && !has_protocol(*m, in->protocol_name))
         return ERR_INCONSISTENT_GROUP_PROTOCOL;
     /* While the next assignment has to wait, another JoinGroup would change nothing. */
     if (g->assignment_epoch > (*m)->epoch && (*m)->state != CONSUMER_UNREVOKED)
@@ -261,6 +261,7 @@ enum error_code group_consumer_heartbeat_classic(struct group_consumer *g, struc
     if (generation != m->epoch)
         return ERR_ILLEGAL_GENERATION;
     m->session_deadline_ms = event->now_ms + m->classic.session_ms;
+    consumer_epoch_follow(g, false, event); /* the next JoinGroup writes a new epoch */
     if (m->epoch < g->epoch || m->state == CONSUMER_UNREVOKED ||
         (m->state == CONSUMER_UNRELEASED && !waits_for_others(g, m)))
         return told_to_rejoin(m, event);

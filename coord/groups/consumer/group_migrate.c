@@ -19,27 +19,40 @@ static struct slice subscription_of(const struct group_classic *classic,
     return chosen.size > 0 || m->protocols_count == 0 ? chosen : m->protocols[0].metadata;
 }
 
-/* The member's partitions: those that it was assigned, and those that it says it has. During a
- * rebalance it may have no assignment yet. */
-static int partitions_fill(const struct group_classic *classic, const struct group_member *from,
-                           const struct image *img, const struct embedded_subscription *sub,
-                           const struct partition_set *taken, struct partition_set *out)
+/* Adds the partitions that the member was assigned. */
+static int assignment_add(const struct group_classic *classic, const struct group_member *from,
+                          const struct image *img, struct partition_set *out)
 {
     bool custom = false;
     if (embedded_assignment_decode(from->assignment, img, out, &custom) < 0)
         return -EBADMSG;
     /* With this assignor, librdkafka's leader sends data that no member needs. */
-    if (custom && !slice_equals_text(classic->protocol_name, "cooperative-sticky"))
-        return -EBADMSG;
+    return custom && !slice_equals_text(classic->protocol_name, "cooperative-sticky") ? -EBADMSG
+                                                                                      : 0;
+}
+
+struct owners {
+    struct partition_set assigned; /* to any member */
+    struct partition_set taken;    /* by the members that were moved so far */
+};
+
+/* The member's partitions: those that it was assigned, and those that it says it has, unless they
+ * are assigned to another. During a rebalance it may have no assignment yet. */
+static int partitions_fill(const struct group_classic *classic, const struct group_member *from,
+                           const struct image *img, struct embedded_subscription *sub,
+                           const struct owners *owners, struct partition_set *out)
+{
+    int rc = assignment_add(classic, from, img, out);
     partition_set_sort(out);
+    partition_set_drop(&sub->owned, &owners->assigned);
     partition_set_add(out, &sub->owned);
-    partition_set_drop(out, taken);
-    return 0;
+    partition_set_drop(out, &owners->taken);
+    return rc;
 }
 
 static int member_upgrade(struct group_consumer *g, const struct group_classic *classic,
                           const struct group_member *from, const struct consumer_event *event,
-                          struct partition_set *taken)
+                          struct owners *owners)
 {
     struct arena arena;
     struct embedded_subscription sub;
@@ -57,11 +70,11 @@ static int member_upgrade(struct group_consumer *g, const struct group_classic *
         consumer_names_set(&m->topics, sub.topics, sub.topics_count);
         consumer_classic_set(m, from->session_timeout_ms, from->protocols, from->protocols_count);
         m->session_deadline_ms = event->now_ms + from->session_timeout_ms;
-        rc = partitions_fill(classic, from, event->img, &sub, taken, &m->assigned);
+        rc = partitions_fill(classic, from, event->img, &sub, owners, &m->assigned);
         partition_set_copy(&m->target, &m->assigned);
         FOR_EACH (p, m->assigned.items, m->assigned.count)
             p->epoch = classic->generation;
-        partition_set_add(taken, &m->assigned);
+        partition_set_add(&owners->taken, &m->assigned);
         partition_set_deinit(&sub.owned);
     }
     arena_deinit(&arena);
@@ -71,14 +84,21 @@ static int member_upgrade(struct group_consumer *g, const struct group_classic *
 int group_consumer_from_classic(struct group_consumer *g, struct group_classic *classic,
                                 const struct consumer_event *event, struct group_effects *fx)
 {
-    struct partition_set taken = {0};
+    struct owners owners = {0};
     int rc = slice_equals_text(classic->protocol_type, "consumer") ? 0 : -EBADMSG;
     GROUP_MEMBERS(from, classic)
     {
         if (rc == 0)
-            rc = member_upgrade(g, classic, from, event, &taken);
+            rc = assignment_add(classic, from, event->img, &owners.assigned);
     }
-    partition_set_deinit(&taken);
+    partition_set_sort(&owners.assigned);
+    GROUP_MEMBERS(from, classic)
+    {
+        if (rc == 0)
+            rc = member_upgrade(g, classic, from, event, &owners);
+    }
+    partition_set_deinit(&owners.assigned);
+    partition_set_deinit(&owners.taken);
     if (rc < 0)
         return rc;
     g->epoch = g->assignment_epoch = classic->generation;

@@ -8,6 +8,8 @@
 struct classic_client {
     char id[64];
     const char *topics;
+    const char *preferred; /* a protocol that it lists before "range", or NULL */
+    char protocol[32];     /* as its last JoinGroup was told */
     int32_t generation;
     struct partition_set has;
     bool in_sync; /* it joined, and has not fetched its assignment */
@@ -25,6 +27,7 @@ struct migrate_kit {
         enum error_code err;
         int32_t generation;
         char member_id[64];
+        char protocol[32];
     } told[128];
 };
 
@@ -69,6 +72,8 @@ static void take(struct migrate_kit *k, struct group_effects *fx)
         k->told[token].generation = r->generation;
         snprintf(k->told[token].member_id, sizeof(k->told[token].member_id), SLICE_FMT,
                  SLICE_ARG(r->member_id));
+        snprintf(k->told[token].protocol, sizeof(k->told[token].protocol), SLICE_FMT,
+                 SLICE_ARG(r->protocol_name));
         buffer_clear(&k->assignment);
         buffer_append_slice(&k->assignment, r->assignment);
     }
@@ -116,6 +121,7 @@ static enum error_code joined(struct migrate_kit *k, int i, int token)
     if (err == ERR_NONE) {
         c->generation = k->told[token].generation;
         c->in_sync = true;
+        strcpy(c->protocol, k->told[token].protocol);
     }
     return err;
 }
@@ -126,7 +132,8 @@ static enum error_code join_version(struct migrate_kit *k, int i, bool asks_twic
     struct buffer metadata = {0};
     struct consumer_event event = event_of(k);
     subscription(k, c, &metadata);
-    struct group_protocol protocol = {SLICE("range"), buffer_slice(&metadata)};
+    struct group_protocol protocols[] = {{slice_from_text(c->preferred), buffer_slice(&metadata)},
+                                         {SLICE("range"), buffer_slice(&metadata)}};
     struct group_join in = {.token = (void *)(intptr_t)++k->token,
                             .member_id = slice_from_text(c->id),
                             .instance_id = SLICE_NULL,
@@ -135,8 +142,8 @@ static enum error_code join_version(struct migrate_kit *k, int i, bool asks_twic
                             .session_timeout_ms = 10000,
                             .rebalance_timeout_ms = 30000,
                             .protocol_type = SLICE("consumer"),
-                            .protocols = &protocol,
-                            .protocols_count = 1,
+                            .protocols = protocols + (c->preferred == NULL),
+                            .protocols_count = c->preferred == NULL ? 1 : 2,
                             .unique = {{(uint8_t)(100 + i)}},
                             .needs_known_id = asks_twice};
     struct group_effects fx;
@@ -166,7 +173,7 @@ static enum error_code sync(struct migrate_kit *k, int i, const struct group_ass
                             .instance_id = SLICE_NULL,
                             .generation = c->generation,
                             .protocol_type = SLICE("consumer"),
-                            .protocol_name = SLICE("range"),
+                            .protocol_name = slice_from_text(c->protocol),
                             .assignments = list,
                             .assignments_count = count};
     struct group_effects fx;
@@ -336,6 +343,64 @@ TEST(what_a_classic_member_has_not_given_up_yet_stays_its_own)
     downgrade(k);
     assert_int_equal(upgrade(k), 0);
     assert_int_equal(ck_join(k->c, 0, "a")->assignment.count, 0);
+    mk_free(k);
+}
+
+TEST(a_sync_may_name_the_protocol_that_the_classic_group_chose)
+{
+    struct migrate_kit *k = mk_new();
+    k->clients[0].preferred = "sticky";
+    two_classic(k);
+    assert_string_equal(k->clients[0].protocol, "range");
+    assert_int_equal(upgrade(k), 0);
+    assert_int_equal(sync(k, 0, NULL, 0), ERR_NONE);
+    strcpy(k->clients[0].protocol, "unlisted");
+    assert_int_equal(sync(k, 0, NULL, 0), ERR_INCONSISTENT_GROUP_PROTOCOL);
+    mk_free(k);
+}
+
+TEST(a_sync_may_name_the_protocol_that_the_consumer_group_chose)
+{
+    struct migrate_kit *k = mk_new();
+    k->clients[0].preferred = "sticky";
+    two_classic(k);
+    assert_int_equal(upgrade(k), 0);
+    ck_join(k->c, 0, "a");
+    rounds(k);
+    assert_string_equal(k->clients[0].protocol, "sticky");
+    ck_leave(k->c, 0, CONSUMER_EPOCH_LEAVE);
+    downgrade(k);
+    assert_int_equal(sync(k, 0, NULL, 0), ERR_REBALANCE_IN_PROGRESS);
+    mk_free(k);
+}
+
+/* A member that has missed a rebalance may still name partitions that are another's by now. */
+TEST(an_old_claim_takes_no_partition_from_its_reader)
+{
+    struct migrate_kit *k = mk_new();
+    for (int32_t p = 0; p < 6; p++)
+        partition_set_push(&k->clients[0].has, ck_topic_id(k->c, "a"), p, 0);
+    two_classic(k);
+    assert_int_equal(upgrade(k), 0);
+    FOR_EACH (c, k->clients, 2) {
+        const struct consumer_member *m = group_consumer_find(&k->c->g, slice_from_text(c->id));
+        assert_true(partition_set_equal(&m->assigned, &c->has));
+    }
+    mk_free(k);
+}
+
+/* The group stays a consumer group if group.consumer.migration.policy says so. */
+TEST(classic_members_alone_get_new_partitions)
+{
+    struct migrate_kit *k = mk_new();
+    two_classic(k);
+    assert_int_equal(upgrade(k), 0);
+    for (int i = 0; i < 2; i++)
+        assert_true(join(k, i) == ERR_NONE && sync(k, i, NULL, 0) == ERR_NONE);
+    assert_int_equal(beat(k, 0), ERR_NONE);
+    struct create_partitions more = {.topic = SLICE("a"), .count = 8, .assignments_count = -1};
+    assert_int_equal(KIT_RUN(&k->c->kit, create_partitions, &more), ERR_NONE);
+    assert_int_equal(beat(k, 0), ERR_REBALANCE_IN_PROGRESS);
     mk_free(k);
 }
 
