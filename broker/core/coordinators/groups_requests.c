@@ -129,6 +129,8 @@ void groups_sync(struct groups *gs, struct request *req, struct slice id, struct
         group_slot_due(gs, slot, g);
     }
     mutex_unlock(&slot->lock);
+    if (err == ERR_COORDINATOR_LOAD_IN_PROGRESS)
+        err = ERR_REBALANCE_IN_PROGRESS; /* Java's clients survive only this one */
     if (err != ERR_NONE) {
         struct group_reply reply = {.kind = GROUP_REPLY_SYNC, .err = err, .assignment = SLICE("")};
         done(req, &reply);

@@ -18,6 +18,9 @@
 #include "proto/base/clock.h"
 #include "proto/base/order.h"
 
+/* COORDINATOR_NOT_AVAILABLE would end a Java consumer before version 3.9. */
+#define UNREADABLE ERR_NOT_COORDINATOR
+
 #define HOLD_MS_MAX         3000 /* a broker that hangs is fenced before this time is over */
 #define HOLD_LOOK_MS        20
 #define SINGLE_READS_MAX    1000 /* for more partitions it is faster to read all of the group */
@@ -108,7 +111,7 @@ static enum error_code fetch_topic(struct request *req, struct slice group, cons
         if (all == NULL &&
             quorum_read_offset(req->node->quorum, group, name, index, &req->arena, &c) < 0)
             /* This is the group's error. Clients do not try again after a partition's error. */
-            return ERR_COORDINATOR_NOT_AVAILABLE;
+            return UNREADABLE;
         const struct committed_offset *found = all != NULL ? rows_find(all, name, index) : &c;
         if (found != NULL)
             o->partitions[i] = some(found);
@@ -156,7 +159,7 @@ static enum error_code fetch_all(struct request *req, struct slice group,
     struct committed_offset *rows;
     int count;
     if (quorum_read_offsets(req->node->quorum, group, &req->arena, &rows, &count) < 0)
-        return ERR_COORDINATOR_NOT_AVAILABLE;
+        return UNREADABLE;
     all_fill(req, rows, count, o);
     return ERR_NONE;
 }
@@ -214,7 +217,7 @@ static enum error_code fetch_named(struct request *req, const struct offset_fetc
     bool at_once = asked > SINGLE_READS_MAX;
     if (at_once && quorum_read_offsets(req->node->quorum, in->group_id, &req->arena, &all.items,
                                        &all.count) < 0)
-        return ERR_COORDINATOR_NOT_AVAILABLE;
+        return UNREADABLE;
     rows_sort(&all);
     return named_fill(req, in, at_once ? &all : NULL, o);
 }
@@ -260,6 +263,8 @@ static void fetch_group(struct request *req, const struct offset_fetch_group *in
     if (o->error_code == ERR_NONE)
         o->error_code = (int16_t)groups_check_fetch(req->node->groups, in->group_id, in->member_id,
                                                     in->member_epoch);
+    if (o->error_code == ERR_COORDINATOR_NOT_AVAILABLE)
+        o->error_code = UNREADABLE;
     int count = 0;
     const struct queue_row *queue = stats ? queue_stats_of(stats, in->group_id, &count) : NULL;
     if (count > 0 && shows_lag(req, in->group_id)) {
@@ -273,7 +278,7 @@ static void fetch_group(struct request *req, const struct offset_fetch_group *in
     if (o->error_code == ERR_NONE && stable &&
         quorum_read_pending_offsets(req->node->quorum, in->group_id, &req->arena, &pending.items,
                                     &pending.count) < 0)
-        o->error_code = ERR_COORDINATOR_NOT_AVAILABLE;
+        o->error_code = UNREADABLE;
     if (o->error_code != ERR_NONE)
         return;
     o->error_code =

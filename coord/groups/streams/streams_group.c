@@ -120,7 +120,7 @@ static bool topology_take(struct streams_group *g, struct streams_heartbeat *bea
     struct streams_topology *t = streams_topology_new(told, &reason);
     if (t == NULL)
         refuse(beat, ERR_STREAMS_INVALID_TOPOLOGY, arena_copy(beat->arena, buffer_slice(&reason)));
-    else if (g->topology != NULL && !slice_equal(t->bytes, g->topology->bytes))
+    else if (g->topology != NULL && !streams_topology_equal(t, g->topology))
         refuse(beat, ERR_INVALID_REQUEST, SLICE("Topology updates are not supported yet."));
     buffer_deinit(&reason);
     if (g->topology == NULL)

@@ -6,6 +6,8 @@
 
 #include <stdlib.h>
 
+#include "proto/base/order.h"
+
 static int compare_ids(struct slice a, struct slice b)
 {
     return a.size != b.size ? (a.size < b.size ? -1 : 1) : slice_compare(a, b);
@@ -197,4 +199,63 @@ struct streams_topology *streams_topology_new(const struct streams_group_heartbe
                       STREAMS_SUBTOPOLOGIES_MAX, STREAMS_TOPOLOGY_BYTES_MAX);
     buffer_deinit(&bytes);
     return t;
+}
+
+/* --- Comparing --- */
+
+ORDER_BY_VALUE(compare_positions, int16_t)
+
+static struct slice positions_bytes(const int16_t *positions, int32_t count)
+{
+    return count > 0 ? slice_of(positions, (size_t)count * sizeof(*positions)) : SLICE("");
+}
+
+static int compare_joins(const void *a, const void *b)
+{
+    const struct streams_group_heartbeat_copartition_group *x = a, *y = b;
+    int order = slice_compare(positions_bytes(x->source_topics, x->source_topics_count),
+                              positions_bytes(y->source_topics, y->source_topics_count));
+    if (order != 0)
+        return order;
+    return slice_compare(
+        positions_bytes(x->repartition_source_topics, x->repartition_source_topics_count),
+        positions_bytes(y->repartition_source_topics, y->repartition_source_topics_count));
+}
+
+static void positions_sort(int16_t *positions, int32_t count)
+{
+    if (count > 1)
+        qsort(positions, (size_t)count, sizeof(*positions), compare_positions);
+}
+
+static void encode_joins_sorted(const struct streams_topology *t, struct buffer *out)
+{
+    struct streams_group_heartbeat_request copy;
+    struct arena arena;
+    struct wire_reader r;
+    arena_init(&arena, 0);
+    wire_reader_init(&r, t->bytes, &arena);
+    CHECK(streams_group_heartbeat_request_decode(&r, 0, &copy) == 0); /* decode() has read them */
+    FOR_EACH (sub, copy.topology->subtopologies, copy.topology->subtopologies_count) {
+        FOR_EACH (join, sub->copartition_groups, sub->copartition_groups_count) {
+            positions_sort(join->source_topics, join->source_topics_count);
+            positions_sort(join->repartition_source_topics, join->repartition_source_topics_count);
+        }
+        if (sub->copartition_groups_count > 1)
+            qsort(sub->copartition_groups, (size_t)sub->copartition_groups_count,
+                  sizeof(*sub->copartition_groups), compare_joins);
+    }
+    encode_sorted(copy.topology, out);
+    arena_deinit(&arena);
+}
+
+bool streams_topology_equal(const struct streams_topology *a, const struct streams_topology *b)
+{
+    struct buffer x = {0}, y = {0};
+    encode_joins_sorted(a, &x);
+    encode_joins_sorted(b, &y);
+    bool equal = slice_equal(buffer_slice(&x), buffer_slice(&y));
+    buffer_deinit(&x);
+    buffer_deinit(&y);
+    return equal;
 }

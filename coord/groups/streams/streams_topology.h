@@ -48,7 +48,7 @@ struct streams_subtopology {
 
 struct streams_topology {
     struct arena arena;
-    struct slice bytes; /* equal topologies have equal bytes */
+    struct slice bytes;
     int32_t epoch;
     struct streams_subtopology *subtopologies; /* shorter ids first, so that numbers are in order */
     int32_t subtopologies_count;
@@ -71,6 +71,8 @@ struct streams_topology *streams_topology_new(const struct streams_group_heartbe
 /* Reads the `bytes` of a topology. NULL if they are damaged. */
 struct streams_topology *streams_topology_decode(struct slice bytes);
 void streams_topology_free(struct streams_topology *t);
+/* The order of joins, and of the topics in a join, does not count. */
+bool streams_topology_equal(const struct streams_topology *a, const struct streams_topology *b);
 
 /* Returns the position of a subtopology, or -1. */
 int32_t streams_subtopology_find(const struct streams_topology *t, struct slice id);

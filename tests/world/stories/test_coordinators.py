@@ -1,5 +1,6 @@
 """Groups whose coordinator moves, or loses the quorum, at a bad moment."""
 import contextlib
+import sqlite3
 import time
 
 import pytest
@@ -9,9 +10,9 @@ from confluent_kafka import Consumer
 from messages import ask
 from millrace_cluster import until
 from model import MODEL
-from raw import consumer_groups, groups, wire
+from raw import consumer_groups, groups, streams_groups, wire
 
-UNKNOWN_MEMBER_ID, REBALANCE_IN_PROGRESS = 25, 27
+LOAD_IN_PROGRESS, NOT_COORDINATOR, UNKNOWN_MEMBER_ID, REBALANCE_IN_PROGRESS = 14, 16, 25, 27
 NAMES = [f"g{number}" for number in range(40)]
 
 
@@ -151,6 +152,9 @@ def test_no_session_ends_while_the_next_coordinator_waits_for_the_former_one(mak
             nodes = {group: groups.find_coordinator(conn, group).node for group in NAMES}
         for group, me in members.items():
             assert heartbeat(cluster, nodes[group], group, me) != UNKNOWN_MEMBER_ID
+            with contextlib.suppress(OSError, wire.Closed), cluster.connect(nodes[group]) as conn:
+                synced = groups.sync_group(conn, group, me.generation, me.member)
+                assert synced.error != LOAD_IN_PROGRESS, "Java's poll() throws on this error"
         time.sleep(2)
     assert any({before[group], nodes[group]} == {one, other} for group in NAMES)
 
@@ -185,3 +189,37 @@ def test_a_member_whose_leaving_was_not_stored_goes_with_its_session(cluster, pr
     done = run_at(cluster.bootstrap(), "group", "reset", stayed, "--topic", topic,
                   "--to", "earliest", "--yes")
     assert done.returncode == 0, done.stderr
+
+
+def test_offsets_that_cannot_be_read_end_no_consumer(make_cluster):
+    """Java's consumer before 3.9 throws on COORDINATOR_NOT_AVAILABLE."""
+    cluster = make_cluster(1)
+    cluster.commit("g", cluster.create_topic("t", replicas=1), 0)
+    time.sleep(5)  # the database has it
+    with contextlib.closing(sqlite3.connect(cluster.data(1) / "quorum" / "metadata.db")) as db:
+        db.execute("ALTER TABLE group_offsets RENAME TO away")
+        with cluster.connect(1) as conn:
+            errors = [groups.fetch_committed(conn, "g", topics).error
+                      for topics in (None, {"t": [0]})]
+    assert errors == [NOT_COORDINATOR] * 2
+
+
+def streams_members(cluster):
+    def call(**fields):
+        with cluster.connect(cluster.coordinator("app")) as conn:
+            return ask(conn, "StreamsGroupHeartbeat", 0, group_id="app", **fields)
+    return streams_groups.Members(call, [streams_groups.subtopology(0, ["a", "b", "c", "d"])])
+
+
+def test_a_topology_is_the_same_in_any_order_of_its_joins(cluster):
+    members = streams_members(cluster)
+
+    def join(member, *joins):
+        members.subtopologies[0]["copartition_groups"] = [{"source_topics": j} for j in joins]
+        return members.join(member)["error_code"]
+
+    until(lambda: join("first", [1, 0], [2, 3]) == 0)
+    cluster.stop(cluster.coordinator("app"))
+    until(lambda: (error := join("second", [3, 2], [0, 1])) == 0 or error == 42)
+    assert join("second", [3, 2], [0, 1]) == 0
+    assert join("third", [0, 2], [1, 3]) == 42  # INVALID_REQUEST
