@@ -292,7 +292,8 @@ TEST(classic_members_keep_what_they_have_until_they_are_told)
     assert_int_equal(upgrade(k), 0);
     assert_int_equal(k->c->g.epoch, generation);
     assert_int_equal(k->c->g.members_count, 2);
-    assert_int_equal(beat(k, 0), ERR_NONE);
+    assert_int_equal(sync(k, 0, NULL, 0), ERR_NONE);
+    assert_int_equal(k->clients[0].has.count, 3);
     struct ck_answer *a = ck_join(k->c, 0, "a");
     assert_int_equal(a->err, ERR_NONE);
     assert_int_equal(a->epoch, generation + 1);
