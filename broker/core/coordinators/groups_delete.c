@@ -5,11 +5,15 @@
  * The search for expired offsets goes through the groups of this node's slots in the database. It
  * runs on the timer's thread and takes a few groups at a time. A group with a commit under way is
  * left for the next search, because an acknowledged commit must not be deleted.
+ *
+ * Unless that retention is set, an old offset stays while unread records follow it. Only the leaders
+ * know that. So a step looks at its groups twice: before it asks them, and with their answers.
  */
 #include "broker/core/coordinators/groups_internal.h"
 
 #include <stdlib.h>
 
+#include "broker/core/coordinators/log_bounds.h"
 #include "proto/base/logging.h"
 #include "proto/base/work_queue.h"
 
@@ -23,8 +27,10 @@ struct expiry {
     struct arena arena;  /* has the ids */
     struct slice *ids;
     int count;
-    int next;
-    int64_t now_ms; /* self_age() at the start */
+    int next;                 /* the first group of this step */
+    struct log_bounds bounds; /* of this step's old offsets */
+    bool asked;               /* for these bounds */
+    int64_t now_ms;           /* self_age() at the start */
 };
 
 /* --- Commands --- */
@@ -239,6 +245,21 @@ static bool has_pending(const struct committed_offset *row, const struct committ
     return false;
 }
 
+/* Returns true if the group may go on reading at this offset. One below the log's start is of no use
+ * any more. An offset whose client gave a retention goes by that. */
+static bool may_have_unread(struct groups *gs, const struct image *img,
+                            const struct committed_offset *row)
+{
+    const struct image_topic *topic = image_find_topic(img, row->topic);
+    if (row->expire_time_ms >= 0 || image_find_partition(topic, row->partition) == NULL ||
+        !slice_is_null(
+            config_set_text(gs->parts.config, config_name(CONFIG_OFFSETS_RETENTION_MIN))))
+        return false;
+    const struct log_bound *log = log_bounds_get(&gs->expiry->bounds, topic->id, row->partition);
+    return log->start_offset < 0 || log->end_offset < 0 ||
+           (log->start_offset <= row->offset && row->offset < log->end_offset);
+}
+
 static void expire_rows(struct groups *gs, struct group_slot *slot, struct slice id,
                         const struct hosted_group *g) HOLDS(slot->lock)
 {
@@ -247,6 +268,7 @@ static void expire_rows(struct groups *gs, struct group_slot *slot, struct slice
     int count, pending_count;
     int64_t now_ms = gs->expiry->now_ms;
     int64_t retention_ms = config_number(gs->parts.config, CONFIG_OFFSETS_RETENTION_MIN) * 60000;
+    struct image *img = quorum_image(gs->parts.quorum);
     arena_init(&arena, 0);
     if (quorum_read_offsets(gs->parts.quorum, id, &arena, &rows, &count) == 0 &&
         quorum_read_pending_offsets(gs->parts.quorum, id, &arena, &pending, &pending_count) == 0) {
@@ -256,7 +278,7 @@ static void expire_rows(struct groups *gs, struct group_slot *slot, struct slice
         FOR_EACH (row, rows, count) {
             struct group_offset_age age = {row->topic, row->commit_time_ms, row->expire_time_ms};
             if (!group_expired(g, &age, now_ms, retention_ms) ||
-                has_pending(row, pending, pending_count))
+                has_pending(row, pending, pending_count) || may_have_unread(gs, img, row))
                 continue;
             c.partitions[c.partitions_count++] =
                 (struct command_partition){row->topic, row->partition};
@@ -264,8 +286,10 @@ static void expire_rows(struct groups *gs, struct group_slot *slot, struct slice
         }
         bool empty = g != NULL && group_is_idle(g) && pending_count == 0 &&
                      now_ms - g->since_ms >= MIN(retention_ms, (int64_t)DELETE_MS);
-        expire_submit(gs, slot, &c, empty && c.partitions_count == count, by_commit);
+        if (gs->expiry->asked)
+            expire_submit(gs, slot, &c, empty && c.partitions_count == count, by_commit);
     }
+    image_unref(img);
     arena_deinit(&arena);
 }
 
@@ -286,6 +310,7 @@ static void expire_group(struct groups *gs, struct slice id)
 
 static void expiry_end(struct groups *gs)
 {
+    log_bounds_deinit(&gs->expiry->bounds);
     arena_deinit(&gs->expiry->arena);
     free(gs->expiry);
     gs->expiry = NULL;
@@ -297,6 +322,26 @@ static void list_ids(void *arg)
     if (quorum_list_groups(e->quorum, &e->arena, &e->ids, &e->count) < 0)
         e->count = 0;
     atomic_store(&e->listed, true);
+}
+
+static void expiry_step(struct groups *gs)
+{
+    thread_assert(&NET);
+    struct expiry *e = gs->expiry;
+    int count = MIN(e->count - e->next, EXPIRY_AT_ONCE);
+    if (!e->asked) {
+        FOR_EACH (id, e->ids + e->next, count)
+            expire_group(gs, *id);
+        log_bounds_ask(&e->bounds, &gs->parts);
+        e->asked = true;
+    }
+    if (e->bounds.open > 0)
+        return;
+    FOR_EACH (id, e->ids + e->next, count)
+        expire_group(gs, *id);
+    e->next += count;
+    e->asked = false;
+    log_bounds_deinit(&e->bounds);
 }
 
 int64_t groups_expire(struct groups *gs, int64_t now_ms)
@@ -318,8 +363,8 @@ int64_t groups_expire(struct groups *gs, int64_t now_ms)
     struct expiry *e = gs->expiry;
     if (!atomic_load(&e->listed))
         return now_ms + EXPIRY_PAUSE_MS;
-    for (int i = 0; i < EXPIRY_AT_ONCE && e->next < e->count; i++)
-        expire_group(gs, e->ids[e->next++]);
+    if (e->next < e->count)
+        expiry_step(gs);
     if (e->next < e->count)
         return now_ms + EXPIRY_PAUSE_MS;
     expiry_end(gs);
