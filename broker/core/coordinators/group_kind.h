@@ -42,7 +42,8 @@ struct group_kind {
     const char *(*state_name)(const void *state);
     int64_t (*deadline)(const void *state);
     void (*tick)(void *state, const struct kind_event *e);
-    void (*revive)(void *state, int64_t now_ms);
+    void (*postpone)(void *state, struct group_break b);
+    void (*each_session)(void *state, group_session_found *found, void *arg);
 
     /* Only for a kind that commits offsets, else NULL. Its offsets expire like those of a consumer
      * group. Without members it can replace a classic group, and be replaced by one. */

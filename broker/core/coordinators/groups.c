@@ -3,7 +3,8 @@
  *
  * The timer runs on the first network thread for clients, and looks only at slots where something
  * is due. While the process was paused, the lease was lost or a slot was not settled, heartbeats
- * could not arrive. So no member is removed for that time.
+ * could not arrive. So all deadlines move by the length of such a break. To know when one began, the
+ * timer fires every WATCH_MS while there are groups.
  */
 #include "broker/core/coordinators/groups_internal.h"
 
@@ -22,6 +23,7 @@
 #define IDLE_MS        60000 /* then a group without members leaves the memory */
 #define PAUSE_MS       1000  /* a timer that is later than this means that the process was paused */
 #define LEASE_RETRY_MS 200
+#define WATCH_MS       500
 #define TICK_MIN_MS    5
 #define TICK_MAX_MS    3600000
 #define MAPS_BYTES     2048  /* of a small group's maps */
@@ -55,9 +57,12 @@ struct group_slot *groups_slot(struct groups *gs, struct slice id)
 /* Removes all groups from memory and answers their waiting requests. */
 static void slot_clear(struct groups *gs, struct group_slot *slot) HOLDS(slot->lock)
 {
+    if (slot->ours)
+        group_sessions_forget(slot);
     MAP_FOR_EACH (entry, &slot->groups) {
         struct hosted_group *g = entry->value;
         struct group_outcome *o = group_outcome_new();
+        group_sessions_suspend(slot, entry->key, g);
         group_abandon(g, ERR_NOT_COORDINATOR, &o->fx);
         group_outcome_apply(gs, slot, entry->key, g, o);
         group_free(g);
@@ -79,15 +84,7 @@ static void slot_follow(struct groups *gs, struct group_slot *slot, const struct
     slot->ours = now->node_id == gs->parts.self->id && !atomic_load(&gs->stopped);
     slot->moved_index = img->index;
     slot->settled = false;
-}
-
-/* Requests note a lost lease, too, because it may be back before the next tick. */
-static bool check_lease(struct groups *gs)
-{
-    bool has = self_has_lease(gs->parts.self);
-    if (!has && !atomic_exchange(&gs->lapsed, true))
-        arm(gs, clock_monotonic_ms());
-    return has;
+    slot->came_ms = slot->counted_ms = clock_monotonic_ms();
 }
 
 enum error_code group_slot_check(struct groups *gs, struct group_slot *slot)
@@ -97,7 +94,7 @@ enum error_code group_slot_check(struct groups *gs, struct group_slot *slot)
         return ERR_COORDINATOR_NOT_AVAILABLE;
     slot_follow(gs, slot, img);
     image_unref(img);
-    if (!slot->ours || !check_lease(gs) || atomic_load(&gs->parts.self->resigned))
+    if (!slot->ours || !self_has_lease(gs->parts.self) || atomic_load(&gs->parts.self->resigned))
         return ERR_NOT_COORDINATOR;
     return slot->settled ? ERR_NONE : ERR_COORDINATOR_LOAD_IN_PROGRESS;
 }
@@ -155,6 +152,7 @@ static void host(struct groups *gs, struct group_slot *slot, struct slice id,
     /* It is not known yet whose group this is. */
     charge_force(&g->charge, (struct payer){gs->parts.memory, SLICE("")}, bytes_of(g));
     map_put(&slot->groups, id, g);
+    group_sessions_resume(slot, id, g);
     group_slot_due(gs, slot, g);
 }
 
@@ -214,7 +212,7 @@ void group_slot_due(struct groups *gs, struct group_slot *slot, struct hosted_gr
             measure(g);
     }
     slot->due_ms = MIN(slot->due_ms, g->due_ms);
-    arm(gs, g->due_ms);
+    arm(gs, MIN(g->due_ms, clock_monotonic_ms() + WATCH_MS));
 }
 
 /* --- What an event leads to --- */
@@ -268,6 +266,8 @@ static void write_ended(struct groups *gs, struct group_slot *slot, struct slice
     enum error_code err = write_error(w->err);
     bool is_lost = err != ERR_NONE && (g->kind != NULL || g->consumer != NULL);
     struct group_outcome *o = group_outcome_new();
+    if (is_lost)
+        group_sessions_suspend(slot, id, g);
     if (is_lost)
         group_abandon(g, err, &o->fx);
     else if (g->kind != NULL)
@@ -347,16 +347,22 @@ static void timer_set(struct groups *gs, int64_t due_ms)
     event_add(gs->timer, &after);
 }
 
+static int64_t slot_next_ms(const struct groups *gs, const struct group_slot *slot)
+    HOLDS(slot->lock)
+{
+    return slot->groups.count > 0 ? MIN(slot->due_ms, gs->ticked_ms + WATCH_MS) : slot->due_ms;
+}
+
 /* Sets the timer from the slots, because several threads may have changed armed_ms at once. */
 static void rearm(void *arg)
 {
     struct groups *gs = arg;
-    int64_t due_ms = atomic_load(&gs->lapsed) ? 0 : gs->expiry_due_ms;
+    int64_t due_ms = gs->lapsed ? 0 : gs->expiry_due_ms;
     if (gs->timer == NULL || atomic_load(&gs->stopped))
         return;
     FOR_EACH (slot, gs->slots, COORDINATOR_SLOTS) {
         mutex_lock(&slot->lock);
-        due_ms = MIN(due_ms, slot->due_ms);
+        due_ms = MIN(due_ms, slot_next_ms(gs, slot));
         mutex_unlock(&slot->lock);
     }
     timer_set(gs, due_ms);
@@ -374,14 +380,13 @@ static void arm(struct groups *gs, int64_t due_ms)
     }
 }
 
-static void slot_revive(struct group_slot *slot, int64_t now_ms) HOLDS(slot->lock)
+/* The time since the slot was last counted was a break. What was due is looked at in vain. */
+static void slot_postpone(struct group_slot *slot, int64_t now_ms) HOLDS(slot->lock)
 {
-    MAP_FOR_EACH (entry, &slot->groups) {
-        struct hosted_group *g = entry->value;
-        group_revive(g, now_ms);
-        g->due_ms = MIN(g->due_ms, now_ms); /* the next tick looks at it */
-        slot->due_ms = MIN(slot->due_ms, now_ms);
-    }
+    struct group_break b = {MAX(now_ms - slot->counted_ms, (int64_t)0), now_ms};
+    MAP_FOR_EACH (entry, &slot->groups)
+        group_postpone(entry->value, b);
+    slot->counted_ms = now_ms;
 }
 
 static void tick(struct groups *gs, struct group_slot *slot, struct slice id,
@@ -397,6 +402,12 @@ static void tick(struct groups *gs, struct group_slot *slot, struct slice id,
     measure(g);
 }
 
+static void session_end(void *now_ms, struct slice member_id, int64_t *time_ms)
+{
+    (void)member_id;
+    *time_ms = *(const int64_t *)now_ms - INT32_MAX; /* no session is longer */
+}
+
 void groups_expel(struct groups *gs, struct slice id)
 {
     struct group_slot *slot = groups_slot(gs, id);
@@ -405,14 +416,7 @@ void groups_expel(struct groups *gs, struct slice id)
     mutex_lock(&slot->lock);
     if (group_slot_check(gs, slot) == ERR_NONE &&
         group_slot_find(gs, slot, id, false, &g) == ERR_NONE && g != NULL) {
-        if (g->kind != NULL)
-            g->kind->revive(g->state, now_ms - INT32_MAX); /* no session is longer */
-        else if (g->consumer != NULL)
-            LIST_FOR_EACH (m, &g->consumer->members, struct consumer_member, link)
-                m->session_deadline_ms = now_ms;
-        else
-            LIST_FOR_EACH (m, &g->classic.members, struct group_member, link)
-                m->deadline_ms = now_ms;
+        group_each_session(g, session_end, &now_ms);
         tick(gs, slot, id, g, now_ms);
         group_slot_due(gs, slot, g);
     }
@@ -446,19 +450,23 @@ static void on_timer(evutil_socket_t fd, short what, void *arg)
     atomic_store(&gs->armed_ms, GROUP_NEVER);
     if (atomic_load(&gs->stopped))
         return;
-    if (!check_lease(gs)) {
+    if (!self_has_lease(gs->parts.self)) {
+        gs->lapsed = true;
         timer_set(gs, now_ms + LEASE_RETRY_MS);
         return;
     }
-    bool revive = atomic_exchange(&gs->lapsed, false) || late;
+    bool broke = gs->lapsed || late;
+    gs->lapsed = false;
+    gs->ticked_ms = now_ms;
     int64_t due_ms = groups_expire(gs, now_ms);
     FOR_EACH (slot, gs->slots, COORDINATOR_SLOTS) {
         mutex_lock(&slot->lock);
-        if (revive || (!slot->settled && slot->due_ms <= now_ms))
-            slot_revive(slot, now_ms);
+        if (broke || !slot->settled)
+            slot_postpone(slot, now_ms);
+        slot->counted_ms = now_ms;
         if (slot->due_ms <= now_ms)
             slot_tick(gs, slot, now_ms);
-        due_ms = MIN(due_ms, slot->due_ms);
+        due_ms = MIN(due_ms, slot_next_ms(gs, slot));
         mutex_unlock(&slot->lock);
     }
     timer_set(gs, due_ms);
@@ -508,8 +516,7 @@ static void settle(struct groups *gs, const struct image *img)
         mutex_lock(&slot->lock);
         if (!slot->settled && slot->ours && slot->moved_index <= heard) {
             slot->settled = true;
-            slot_revive(slot, clock_monotonic_ms());
-            arm(gs, slot->due_ms);
+            slot_postpone(slot, clock_monotonic_ms());
         }
         mutex_unlock(&slot->lock);
     }
@@ -625,6 +632,9 @@ void groups_free(struct groups *gs)
         return;
     groups_expire_stop(gs);
     FOR_EACH (slot, gs->slots, COORDINATOR_SLOTS) {
+        mutex_lock(&slot->lock);
+        group_sessions_forget(slot);
+        mutex_unlock(&slot->lock);
         map_deinit(&slot->committing);
         mutex_deinit(&slot->lock);
     }

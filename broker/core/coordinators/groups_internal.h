@@ -47,17 +47,21 @@ struct group_slot {
     uint64_t lives;        /* how many groups were ever added */
     struct map committing; /* id -> number of commits under way */
     int64_t due_ms;        /* the next time something is due in the slot */
+    int64_t came_ms;       /* when the slot moved here */
+    int64_t counted_ms;    /* deadlines were moved for all breaks before this time */
+    struct map sessions;   /* of groups that had to leave the memory (groups_sessions.c) */
 };
 
 struct groups {
     struct services parts; /* constant */
     struct group_slot slots[COORDINATOR_SLOTS];
     _Atomic int64_t armed_ms;  /* when the timer fires */
-    _Atomic bool lapsed;       /* the lease was missed since the last tick */
     _Atomic bool follow_asked; /* follow() will run soon */
     _Atomic bool stopped;
     /* for `parts.thread` only */
     struct event *timer;
+    int64_t ticked_ms; /* the last tick with the lease */
+    bool lapsed;       /* a tick since then found no lease */
     struct takeover *takeover;
     struct expiry *expiry; /* the search for expired offsets that is under way */
     int64_t expiry_due_ms; /* when the next one starts */
@@ -148,7 +152,11 @@ int32_t group_members_count(const struct hosted_group *g);
 int64_t group_deadline(const struct hosted_group *g);
 void group_tick(struct groups *gs, struct slice id, struct hosted_group *g, int64_t now_ms,
                 struct group_effects *fx);
-void group_revive(struct hosted_group *g, int64_t now_ms);
+void group_postpone(struct hosted_group *g, struct group_break b);
+/* The member's session ends at a fixed distance from *time_ms, which may be changed. */
+typedef void group_session_found(void *arg, struct slice member_id, int64_t *time_ms);
+/* Leaves out members that wait for an answer to JoinGroup or SyncGroup: they need not speak. */
+void group_each_session(struct hosted_group *g, group_session_found *found, void *arg);
 void group_abandon(struct hosted_group *g, enum error_code err, struct group_effects *fx);
 /* False for a share group. */
 bool group_commits_offsets(const struct hosted_group *g);
@@ -180,6 +188,14 @@ void group_note_given_up(struct groups *gs, struct slice id, struct given_up *gi
 enum error_code group_drop_given_up(struct groups *gs, struct group_slot *slot, struct request *req,
                                     struct slice member_id, struct commit_offsets *c)
     HOLDS(slot->lock) MUST_CHECK;
+
+/* Notes how much is left of the members' sessions, before a group is dropped from the memory. If it
+ * is read again soon, group_sessions_resume() goes on with them (groups_sessions.c). */
+void group_sessions_suspend(struct group_slot *slot, struct slice id, struct hosted_group *g)
+    HOLDS(slot->lock);
+void group_sessions_resume(struct group_slot *slot, struct slice id, struct hosted_group *g)
+    HOLDS(slot->lock);
+void group_sessions_forget(struct group_slot *slot) HOLDS(slot->lock);
 
 /* Sets *has if the group has committed offsets. */
 enum error_code group_has_offsets(struct groups *gs, struct slice id, bool *has) MUST_CHECK;

@@ -359,14 +359,27 @@ void group_tick(struct groups *gs, struct slice id, struct hosted_group *g, int6
                  group_state_name(g->classic.state));
 }
 
-void group_revive(struct hosted_group *g, int64_t now_ms)
+void group_postpone(struct hosted_group *g, struct group_break b)
 {
     if (g->kind != NULL)
-        g->kind->revive(g->state, now_ms);
+        g->kind->postpone(g->state, b);
     else if (g->consumer != NULL)
-        group_consumer_revive(g->consumer, now_ms);
+        group_consumer_postpone(g->consumer, b);
     else
-        group_classic_revive(&g->classic, now_ms);
+        group_classic_postpone(&g->classic, b);
+}
+
+void group_each_session(struct hosted_group *g, group_session_found *found, void *arg)
+{
+    if (g->kind != NULL)
+        g->kind->each_session(g->state, found, arg);
+    else if (g->consumer != NULL)
+        LIST_FOR_EACH (m, &g->consumer->members, struct consumer_member, link)
+            found(arg, m->id, &m->session_deadline_ms);
+    else
+        LIST_FOR_EACH (m, &g->classic.members, struct group_member, link)
+            if (m->is_new || (m->join_token == NULL && m->sync_token == NULL))
+                found(arg, m->id, &m->deadline_ms);
 }
 
 void group_abandon(struct hosted_group *g, enum error_code err, struct group_effects *fx)

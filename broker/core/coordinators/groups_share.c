@@ -88,9 +88,16 @@ static void share_tick(void *state, const struct kind_event *e)
                  SLICE_ARG(e->id), share_members(state), out);
 }
 
-static void share_revive(void *state, int64_t now_ms)
+static void share_postpone(void *state, struct group_break b)
 {
-    group_share_revive(state, now_ms);
+    group_share_postpone(state, b);
+}
+
+static void share_each_session(void *state, group_session_found *found, void *arg)
+{
+    struct group_share *g = state;
+    FOR_EACH (m, g->members.items, g->members.count)
+        found(arg, m->id, &m->heard_ms);
 }
 
 const struct group_kind SHARE_KIND = {.type = "share",
@@ -104,7 +111,8 @@ const struct group_kind SHARE_KIND = {.type = "share",
                                       .state_name = share_state_name,
                                       .deadline = share_deadline,
                                       .tick = share_tick,
-                                      .revive = share_revive};
+                                      .postpone = share_postpone,
+                                      .each_session = share_each_session};
 
 static void request_run(struct groups *gs, struct request *req, const struct kind_request *r)
     ON(NET)

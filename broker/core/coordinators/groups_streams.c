@@ -92,9 +92,18 @@ static void tick(void *state, const struct kind_event *e)
                  out, g->epoch);
 }
 
-static void revive(void *state, int64_t now_ms)
+static void postpone(void *state, struct group_break b)
 {
-    streams_group_revive(state, now_ms);
+    streams_group_postpone(state, b);
+}
+
+static void each_session(void *state, group_session_found *found, void *arg)
+{
+    struct streams_group *g = state;
+    MAP_FOR_EACH (entry, &g->members) {
+        struct streams_member *m = entry->value;
+        found(arg, m->id, &m->session_deadline_ms);
+    }
 }
 
 static enum error_code check_commit(const void *state, const struct image *img,
@@ -141,7 +150,8 @@ const struct group_kind STREAMS_KIND = {
     .state_name = state_name,
     .deadline = deadline,
     .tick = tick,
-    .revive = revive,
+    .postpone = postpone,
+    .each_session = each_session,
     .check_commit = check_commit,
     .lacks = lacks,
     .check_fetch = check_fetch,

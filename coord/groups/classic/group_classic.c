@@ -390,14 +390,14 @@ void group_classic_abandon(struct group_classic *g, enum error_code err, struct 
     group_tokens_fail(g, m, err, fx);
 }
 
-void group_classic_revive(struct group_classic *g, int64_t now_ms)
+void group_classic_postpone(struct group_classic *g, struct group_break b)
 {
     GROUP_MEMBERS(m, g)
-    m->deadline_ms = MAX(m->deadline_ms, now_ms + m->session_timeout_ms);
-    int64_t end_ms = now_ms + rebalance_timeout_ms(g);
-    g->sync_deadline_ms = MAX(g->sync_deadline_ms, end_ms);
+    m->deadline_ms = group_postponed(m->deadline_ms, m->session_timeout_ms, b);
+    int64_t timeout_ms = rebalance_timeout_ms(g);
+    g->sync_deadline_ms = group_postponed(g->sync_deadline_ms, timeout_ms, b);
     if (g->state == GROUP_PREPARING_REBALANCE && !g->initial)
-        g->join_deadline_ms = MAX(g->join_deadline_ms, end_ms);
+        g->join_deadline_ms = group_postponed(g->join_deadline_ms, timeout_ms, b);
 }
 
 bool group_classic_is_idle(const struct group_classic *g)

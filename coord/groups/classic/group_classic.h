@@ -225,9 +225,20 @@ int64_t group_classic_deadline(const struct group_classic *g);
 /* This node no longer coordinates the group. Every waiting token is answered with err. */
 void group_classic_abandon(struct group_classic *g, enum error_code err, struct group_effects *fx);
 
-/* This coordinator could not receive requests for a while. So the members' silence does not count,
- * and their sessions begin again. */
-void group_classic_revive(struct group_classic *g, int64_t now_ms);
+/* A time in which this coordinator could not receive requests. Deadlines move by its length. */
+struct group_break {
+    int64_t length_ms;
+    int64_t end_ms;
+};
+
+/* Returns the deadline after the break. One that was set during the break moves less. */
+static inline int64_t group_postponed(int64_t deadline_ms, int64_t timeout_ms, struct group_break b)
+{
+    int64_t latest_ms = b.end_ms + timeout_ms;
+    return deadline_ms >= latest_ms ? deadline_ms : MIN(deadline_ms + b.length_ms, latest_ms);
+}
+
+void group_classic_postpone(struct group_classic *g, struct group_break b);
 
 /* True when the durable state has everything that is in memory. */
 bool group_classic_is_idle(const struct group_classic *g);

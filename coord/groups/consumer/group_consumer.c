@@ -344,21 +344,16 @@ int64_t group_consumer_deadline(const struct group_consumer *g)
     return deadline_ms;
 }
 
-static void postpone(int64_t *deadline_ms, int64_t to_ms)
-{
-    if (*deadline_ms != GROUP_NEVER)
-        *deadline_ms = MAX(*deadline_ms, to_ms);
-}
-
-void group_consumer_revive(struct group_consumer *g, int64_t now_ms)
+void group_consumer_postpone(struct group_consumer *g, struct group_break b)
 {
     CONSUMER_MEMBERS(m, g)
     {
-        int32_t session_ms = m->is_classic ? m->classic.session_ms : g->config.session_ms;
-        postpone(&m->session_deadline_ms, now_ms + session_ms);
-        postpone(&m->revoke_deadline_ms, now_ms + m->rebalance_timeout_ms);
-        postpone(&m->classic.join_deadline_ms, now_ms + m->rebalance_timeout_ms);
-        postpone(&m->classic.sync_deadline_ms, now_ms + m->rebalance_timeout_ms);
+        struct consumer_classic *c = &m->classic;
+        int32_t session_ms = m->is_classic ? c->session_ms : g->config.session_ms;
+        m->session_deadline_ms = group_postponed(m->session_deadline_ms, session_ms, b);
+        m->revoke_deadline_ms = group_postponed(m->revoke_deadline_ms, m->rebalance_timeout_ms, b);
+        c->join_deadline_ms = group_postponed(c->join_deadline_ms, m->rebalance_timeout_ms, b);
+        c->sync_deadline_ms = group_postponed(c->sync_deadline_ms, m->rebalance_timeout_ms, b);
     }
 }
 

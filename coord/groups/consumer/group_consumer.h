@@ -220,7 +220,7 @@ void group_consumer_abandon(struct group_consumer *g, enum error_code err,
 int group_consumer_tick(struct group_consumer *g, const struct consumer_event *event,
                         struct group_effects *fx);
 int64_t group_consumer_deadline(const struct group_consumer *g);
-void group_consumer_revive(struct group_consumer *g, int64_t now_ms);
+void group_consumer_postpone(struct group_consumer *g, struct group_break b);
 /* True when the durable state has everything that is in memory. */
 bool group_consumer_is_idle(const struct group_consumer *g);
 

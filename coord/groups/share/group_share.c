@@ -287,10 +287,10 @@ int64_t group_share_deadline(const struct group_share *g)
     return deadline_ms;
 }
 
-void group_share_revive(struct group_share *g, int64_t now_ms)
+void group_share_postpone(struct group_share *g, struct group_break b)
 {
     FOR_EACH (m, g->members.items, g->members.count)
-        m->heard_ms = now_ms;
+        m->heard_ms = group_postponed(m->heard_ms, 0, b);
 }
 
 const char *group_share_state_name(const struct group_share *g)

@@ -81,7 +81,7 @@ void group_share_heartbeat(struct group_share *g, const struct group_share_heart
 int group_share_tick(struct group_share *g, const struct group_share_event *e,
                      struct group_effects *fx);
 int64_t group_share_deadline(const struct group_share *g);
-void group_share_revive(struct group_share *g, int64_t now_ms);
+void group_share_postpone(struct group_share *g, struct group_break b);
 
 const char *group_share_state_name(const struct group_share *g);
 size_t group_share_bytes(const struct group_share *g);

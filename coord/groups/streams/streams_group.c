@@ -376,11 +376,11 @@ int64_t streams_group_deadline(const struct streams_group *g)
     return deadline_ms;
 }
 
-void streams_group_revive(struct streams_group *g, int64_t now_ms)
+void streams_group_postpone(struct streams_group *g, struct group_break b)
 {
     MAP_FOR_EACH (entry, &g->members) {
         struct streams_member *m = entry->value;
-        m->session_deadline_ms = now_ms + g->config.session_ms;
-        m->revoke_deadline_ms = MAX(m->revoke_deadline_ms, now_ms + m->rebalance_timeout_ms);
+        m->session_deadline_ms = group_postponed(m->session_deadline_ms, g->config.session_ms, b);
+        m->revoke_deadline_ms = group_postponed(m->revoke_deadline_ms, m->rebalance_timeout_ms, b);
     }
 }

@@ -135,7 +135,7 @@ void streams_group_heartbeat(struct streams_group *g, struct streams_heartbeat *
 int streams_group_tick(struct streams_group *g, const struct consumer_event *event,
                        struct group_effects *fx);
 int64_t streams_group_deadline(const struct streams_group *g);
-void streams_group_revive(struct streams_group *g, int64_t now_ms);
+void streams_group_postpone(struct streams_group *g, struct group_break b);
 
 struct command_offset;
 struct commit_offsets;

@@ -238,7 +238,7 @@ TEST(nobody_is_put_out_for_a_pause_of_the_coordinator)
     char ids[2][64];
     kit_stable(k, ids, 2);
     k->now_ms += 10 * KIT_SESSION_MS; /* the coordinator was paused */
-    group_classic_revive(&k->g, k->now_ms);
+    group_classic_postpone(&k->g, (struct group_break){10 * KIT_SESSION_MS, k->now_ms});
     kit_pass(k, KIT_SESSION_MS - 1);
     assert_int_equal(kit_beat(k, ids[0], 2), ERR_NONE);
     assert_int_equal(kit_beat(k, ids[1], 2), ERR_NONE);
