@@ -72,3 +72,10 @@ void absences_look(struct absences *a, const struct image *img, int64_t lost_aft
     absences_deinit(a);
     *a = next;
 }
+
+void absences_postpone(struct absences *a, int64_t away_ms)
+{
+    FOR_EACH (absent, a->list.items, a->list.count)
+        absent->since_ms += away_ms;
+    a->looked = false;
+}

@@ -2,8 +2,8 @@
  * Brokers that are down, and what the cluster does about their replicas. Pure.
  *
  * A broker is lost when this controller has seen it down for a set time. Its replicas are then
- * rebuilt on others. Nothing of that is stored: a broker that returns is no longer lost, and a new
- * controller waits the whole time again. Moves that have begun finish in both cases.
+ * rebuilt on others. Nothing of that is stored: a broker that returns is no longer lost, and each
+ * controller counts the time in which it was active. Moves that have begun finish in both cases.
  *
  * Many brokers that are down together have a common cause, such as a zone without power. They will
  * return with their data, and copying it all could fill the others. So none of them is lost.
@@ -34,3 +34,5 @@ void absences_deinit(struct absences *a);
 /* lost_after_ms 0: no broker is ever lost. */
 void absences_look(struct absences *a, const struct image *img, int64_t lost_after_ms,
                    int64_t now_ms);
+/* This node was not the active controller for away_ms. */
+void absences_postpone(struct absences *a, int64_t away_ms);

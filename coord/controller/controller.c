@@ -28,6 +28,9 @@
 #define UNEVEN_CHECKS 3
 /* After its demotion, a broker has this time to join the ISRs. Then it leads again. */
 #define REJOIN_MS 5000
+/* A controller that is active again within this time goes on with its waits. Otherwise frequent
+ * elections would keep them from ever ending. */
+#define RESUME_MS 3600000
 /* Most elections in one command, so that a log entry stays small. */
 #define REBALANCE_MAX 1000
 
@@ -52,6 +55,7 @@ struct controller {
     struct controller_options options;
     VEC(struct session) sessions;
     struct demotions demotions;
+    bool was_active;
     int64_t ticked_ms;
     int64_t rebalance_ms;  /* next check */
     int64_t balance_ms;    /* next check */
@@ -143,20 +147,38 @@ int64_t controller_lease_ms(int64_t session_timeout_ms, int64_t election_timeout
     return MAX(session_timeout_ms / 2, session_timeout_ms - 3 * election_timeout_ms);
 }
 
+static void waits_begin(struct controller *c, int64_t now_ms)
+{
+    c->rebalance_ms = now_ms + c->options.rebalance_interval_ms;
+    c->disks_ms = now_ms + c->options.disks_check_ms;
+    c->uneven = 0;
+    laggards_deinit(&c->laggards);
+    overdue_deinit(&c->overdue);
+    absences_deinit(&c->absences);
+}
+
+static void waits_resume(struct controller *c, int64_t away_ms)
+{
+    c->rebalance_ms += away_ms;
+    c->disks_ms += away_ms;
+    laggards_postpone(&c->laggards, away_ms);
+    overdue_postpone(&c->overdue, away_ms);
+    absences_postpone(&c->absences, away_ms);
+}
+
 void controller_activate(struct controller *c, const struct image *img, int64_t now_ms)
 {
     vec_clear(&c->sessions);
     demotions_begin(&c->demotions, now_ms);
     FOR_EACH (b, img->brokers, img->brokers_count)
         session_get(c, img, (*b)->node_id, now_ms)->heard_ms -= c->options.election_timeout_ms;
+    if (c->was_active && now_ms - c->ticked_ms < RESUME_MS)
+        waits_resume(c, now_ms - c->ticked_ms);
+    else
+        waits_begin(c, now_ms);
+    c->was_active = true;
     c->ticked_ms = now_ms;
-    c->rebalance_ms = now_ms + c->options.rebalance_interval_ms;
-    c->disks_ms = now_ms + c->options.disks_check_ms;
-    c->uneven = 0;
     c->level = level_of(img);
-    laggards_deinit(&c->laggards);
-    overdue_deinit(&c->overdue);
-    absences_deinit(&c->absences);
 }
 
 struct buffer *controller_effects_add(struct controller_effects *fx)

@@ -118,3 +118,12 @@ void laggards_excuse_new_moves(struct laggards *l, const struct image *img)
     }
     l->stuck.count = kept;
 }
+
+void laggards_postpone(struct laggards *l, int64_t away_ms)
+{
+    FOR_EACH (one, l->list.items, l->list.count) {
+        one->arrived_ms += away_ms;
+        one->since_ms += away_ms;
+    }
+    vec_clear(&l->stuck);
+}

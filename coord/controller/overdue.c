@@ -89,3 +89,12 @@ void overdue_tick(struct overdue *o, const struct image *img, const struct demot
     overdue_deinit(o);
     *o = next;
 }
+
+void overdue_postpone(struct overdue *o, int64_t away_ms)
+{
+    MAP_FOR_EACH (entry, &o->since) {
+        struct waits *waits = entry->value;
+        waits->since_ms += away_ms;
+        waits->follows_ms += away_ms;
+    }
+}

@@ -26,3 +26,5 @@ struct overdue {
 void overdue_deinit(struct overdue *o);
 void overdue_tick(struct overdue *o, const struct image *img, const struct demotions *d,
                   int64_t now_ms, struct controller_effects *fx);
+/* This node was not the active controller for away_ms. */
+void overdue_postpone(struct overdue *o, int64_t away_ms);

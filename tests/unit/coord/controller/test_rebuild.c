@@ -114,16 +114,17 @@ KIT_TEST(new_moves_of_partitions_that_were_stuck_count_and_stay)
     assert_int_equal(tick(w), 0);
 }
 
-KIT_TEST(return_and_new_controller_each_begin_the_wait_again)
+KIT_TEST(a_return_begins_the_wait_again_and_an_election_only_delays_it)
 {
     struct world *w = *state = one_down("----", LOST_MS);
     pass(w, LOST_MS / 2);
     assert_int_equal(KIT_UNFENCE(&w->k, 1), ERR_NONE);
     pass(w, 1000);
     assert_int_equal(KIT_FENCE(&w->k, 1), ERR_NONE);
-    assert_int_equal(pass(w, LOST_MS), 0);
+    assert_int_equal(pass(w, LOST_MS / 2), 0);
+    w->now_ms += LOST_MS; /* another node is the controller */
     controller_activate(w->c, kit_image(&w->k), w->now_ms);
-    assert_int_equal(pass(w, LOST_MS), 0);
+    assert_int_equal(pass(w, LOST_MS / 2), 0);
     assert_true(tick(w) > 0);
 }
 
