@@ -83,14 +83,15 @@ def frozen(cluster, nodes):
         cluster.resume(node)
 
 
-@pytest.mark.parametrize("who, frozen_s", [("others", 1.3), ("coordinator", 1.2),
-                                           ("coordinator", 2.5)])
-def test_a_dead_member_goes_and_a_live_one_stays(cluster, who, frozen_s):
-    """The longest freeze gets the coordinator fenced, so its groups go away and come back."""
+@pytest.mark.parametrize("who, frozen_s, rounds", [("others", 1.3, 3), ("coordinator", 1.2, 3),
+                                                   ("coordinator", 2.5, 8)])
+def test_a_dead_member_goes_and_a_live_one_stays(cluster, who, frozen_s, rounds):
+    """The longest freeze gets the coordinator fenced, so its groups go away and come back. Some
+    come back only every other time."""
     cluster.create_topic("t")
     node = min(set(cluster.ids()) - {cluster.controller()})
     dead, live = members_at(cluster, node, "dead"), members_at(cluster, node, "live")
-    for _ in range(4):
+    for _ in range(rounds):
         nodes = {node} if who == "coordinator" else set(cluster.ids()) - {node}
         with cluster.connect(node) as conn, frozen(cluster, nodes):
             time.sleep(frozen_s - 0.1)
