@@ -28,14 +28,14 @@ def node(strict, make_shared):
     return Guarded(make_shared(0, delegation_token_secret_key="short"))
 
 
-def add_user(node, password):
-    return subprocess.run([BINARY, "user", "create", "carol", "-b",
+def add_user(node, name, password):
+    return subprocess.run([BINARY, "user", "create", name, "-b",
                            node.address("CONTROLLER")], input=password, capture_output=True,
                           text=True, check=False)
 
 
 def test_a_mistyped_login_is_refused(node):
-    assert add_user(node, "password-of-carol").returncode == 0
+    assert add_user(node, "carol", "password-of-carol").returncode == 0
     for user, password, error in [("nobody", "long-enough", SASL_AUTHENTICATION_FAILED),
                                   ("carol", "short", SASL_AUTHENTICATION_FAILED),
                                   ("carol", "password-of-carol", 0)]:
@@ -44,7 +44,7 @@ def test_a_mistyped_login_is_refused(node):
 
 
 def test_a_short_new_password_is_refused_with_the_reason(node):
-    done = add_user(node, "short")
+    done = add_user(node, "dave", "short")
     assert done.returncode > 0 and "FIPS" in done.stderr
 
 
