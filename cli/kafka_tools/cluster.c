@@ -1,6 +1,9 @@
-/* kafka-cluster: the cluster's id and brokers. */
+/* kafka-cluster: the cluster's id, brokers and controllers. */
 #include "cli/kafka_tools/print.h"
 #include "cli/kafka_tools/tool.h"
+#include "proto/base/clock.h"
+
+#define AGAIN_MS 200
 
 static int cluster_id(struct tool_call *t)
 {
@@ -11,10 +14,65 @@ static int cluster_id(struct tool_call *t)
     return STATUS_DONE;
 }
 
+static int by_node_id(const void *a, const void *b)
+{
+    const struct describe_quorum_node *x = a, *y = b;
+    return (x->node_id > y->node_id) - (x->node_id < y->node_id);
+}
+
+/* Health checks ask this before any broker runs. It waits until the quorum has a leader. */
+static int voters_ask(struct tool_call *t, struct describe_quorum_response *out)
+{
+    int64_t deadline_ms = clock_monotonic_ms() + t->cluster.wait_ms;
+    struct describe_quorum_partition partition = {0};
+    struct describe_quorum_topic topic = {
+        .topic_name = SLICE("__cluster_metadata"), .partitions = &partition, .partitions_count = 1};
+    struct describe_quorum_request in = {.topics = &topic, .topics_count = 1};
+    for (;; pause_ms(AGAIN_MS)) {
+        if (call_ask(t, API_DESCRIBE_QUORUM, &in, out))
+            return STATUS_REFUSED;
+        if (out->error_code != ERR_NONE)
+            return say_refused(out->error_code, out->error_message, "the quorum");
+        if (out->nodes_count > 0 && out->topics_count == 1 && out->topics->partitions_count == 1 &&
+            out->topics->partitions->error_code == ERR_NONE)
+            return STATUS_DONE;
+        if (clock_monotonic_ms() >= deadline_ms)
+            return say(STATUS_REFUSED, "this controller knows no leader of the quorum");
+    }
+}
+
+static int list_controllers(struct tool_call *t)
+{
+    struct describe_quorum_response quorum;
+    struct columns table = {0};
+    if (call_one_of(t, "bootstrap-controller include-fenced-brokers", 1) || call_connect(t) ||
+        voters_ask(t, &quorum))
+        return STATUS_REFUSED;
+    qsort(quorum.nodes, (size_t)quorum.nodes_count, sizeof(*quorum.nodes), by_node_id);
+    columns_head(&table, "ID", 10);
+    columns_head(&table, "HOST", 4);
+    columns_head(&table, "PORT", 10);
+    columns_head(&table, "RACK", 10);
+    columns_head(&table, "ENDPOINT_TYPE", 15);
+    FOR_EACH (node, quorum.nodes, quorum.nodes_count) {
+        if (node->listeners_count == 0)
+            continue;
+        columns_add_number(&table, node->node_id);
+        columns_add_text(&table, node->listeners->host);
+        columns_add_number(&table, node->listeners->port);
+        columns_add(&table, "null");
+        columns_add(&table, "controller");
+    }
+    columns_print(&table);
+    return STATUS_DONE;
+}
+
 static int list_endpoints(struct tool_call *t)
 {
     struct describe_cluster_response cluster;
     struct columns table = {0};
+    if (call_has(t, "bootstrap-controller"))
+        return list_controllers(t);
     if (call_connect(t) || call_brokers(t, call_has(t, "include-fenced-brokers"), &cluster))
         return STATUS_REFUSED;
     columns_head(&table, "ID", 10);
@@ -61,10 +119,12 @@ static const struct tool_action ACTIONS[] = {{"cluster-id", cluster_id},
                                              {"unregister-controller", unregister_controller},
                                              {0}};
 
-static const struct tool_option OPTIONS[] = {{"bootstrap-server b", ONE, NULL},
-                                             {"command-config config c", ONE, NULL},
-                                             {"include-fenced-brokers", SWITCH, "list-endpoints"},
-                                             {"id i", ONE, "unregister unregister-controller"},
-                                             {0}};
+static const struct tool_option OPTIONS[] = {
+    {"bootstrap-server b", ONE, NULL},
+    {"bootstrap-controller C", ONE, "cluster-id list-endpoints"},
+    {"command-config config c", ONE, NULL},
+    {"include-fenced-brokers", SWITCH, "list-endpoints"},
+    {"id i", ONE, "unregister unregister-controller"},
+    {0}};
 
 const struct tool KAFKA_CLUSTER = {"kafka-cluster", ACTIONS, OPTIONS, true};

@@ -50,10 +50,12 @@ static const struct tool_action *action_find(const struct tool *tool, struct sli
 
 static int unknown_refuse(const struct tool_call *t, struct slice name)
 {
-    bool other_address = has_word("zookeeper bootstrap-controller C authorizer-properties", name);
+    bool other_address = has_word("zookeeper bootstrap-controller authorizer-properties", name);
     return say(STATUS_USAGE, "%s: --" SLICE_FMT " is not an option here. %s", t->tool->name,
                SLICE_ARG(name),
-               other_address ? "Name a broker with --bootstrap-server" : "See --help");
+               other_address ? "Name a broker with --bootstrap-server. In a container's health "
+                               "check, use: docker-healthcheck"
+                             : "See --help");
 }
 
 /* After `--topic $EMPTY` the next option must not become the topic's name. */

@@ -24,6 +24,9 @@ int call_settings(struct tool_call *t)
     }
     if ((text = call_value(t, "bootstrap-server")) != NULL && *text == '\0')
         return say(STATUS_USAGE, "--bootstrap-server is empty");
+    if (call_one_of(t, "bootstrap-server bootstrap-controller", 0))
+        return STATUS_USAGE;
+    text = text != NULL ? text : call_value(t, "bootstrap-controller");
     if (text != NULL)
         settings_put(s, "bootstrap.servers", text);
     if (status == STATUS_DONE)

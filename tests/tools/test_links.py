@@ -84,7 +84,7 @@ def test_each_action_and_option_of_kafka_cluster_is_known_or_refused_on_purpose(
                              kafka.run_alone("kafka-cluster", action, "--help").text, re.M)
         unknown = {option for option in options if "is not an option here" in links.run(
             "kafka-cluster", action, "--help", option, "1").text}
-        assert unknown == {"--bootstrap-controller", "-C"}
+        assert unknown == set()
 
 
 # Kafka refuses these, but each has only one meaning. Each line has a part of its output behind it.
