@@ -122,6 +122,26 @@ static int split(const struct properties *p, struct slice line, struct property 
     return -EINVAL;
 }
 
+char *properties_variable(const char *written)
+{
+    struct buffer whole = {0};
+    for (const char *at = written; *at != '\0';) {
+        size_t line_end = *at != '\\'                      ? 0
+                          : at[1] == '\n'                  ? 2
+                          : at[1] == '\r' && at[2] == '\n' ? 3
+                                                           : 0;
+        size_t size = *at == '\\' && at[1] != '\0' ? 2 : 1;
+        if (line_end == 0)
+            buffer_append(&whole, at, size);
+        at += line_end == 0 ? size : blanks(slice_from_text(at), line_end);
+    }
+    struct slice s = whole.size > 0 ? buffer_slice(&whole) : SLICE("");
+    char *value = has_lone_backslash(s) || goes_on(s) ? NULL : unescape(s);
+    value = value != NULL ? value : slice_to_text(s);
+    text_wipe(&whole);
+    return value;
+}
+
 void properties_escape(struct buffer *out, const char *value)
 {
     for (const char *at = value; *at != '\0'; at++) {

@@ -29,5 +29,8 @@ struct properties {
 const char *properties_read(struct properties *p, const char *path) MUST_CHECK;
 const char *properties_parse(struct properties *p, struct slice text) MUST_CHECK;
 void properties_deinit(struct properties *p);
+/* Reads a variable that Kafka's images would write into such a file. Other line ends stay in the
+ * value, and so do all backslashes if one of them begins no escape. The caller frees the result. */
+char *properties_variable(const char *written);
 /* Adds a value so that it is read again as it is. */
 void properties_escape(struct buffer *out, const char *value);

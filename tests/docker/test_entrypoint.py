@@ -6,6 +6,7 @@ A stub stands for the binary where only the configuration matters; $MILLRACE is 
 import contextlib
 import os
 import pathlib
+import socket
 import stat
 import subprocess
 import sys
@@ -113,9 +114,17 @@ class Settings(Container):
         self.assertIn("1@a:1", found["controller.quorum.voters"])
 
     def test_lines_and_backslashes_of_a_value_stay_in_it(self):
-        found = self.settings(**CLUSTER, KAFKA_X="a\nnode.id=9", KAFKA_Y="a\\tb")
-        self.assertEqual((found["x"], found["y"]), ("a\\nnode.id=9", "a\\\\tb"))
+        found = self.settings(**CLUSTER, KAFKA_X="a\nnode.id=9", KAFKA_Y="a\\wb", KAFKA_Z="a\\")
+        self.assertEqual([found[key] for key in "xyz"], ["a\\nnode.id=9", "a\\\\wb", "a\\\\"])
         self.assertEqual(found["node.id"], "2")
+
+    def test_a_value_may_go_on_in_the_next_line(self):
+        wanted = "A://:1,CONTROLLER://:2"
+        found = self.settings(KAFKA_LISTENERS="A://:1,\\\n  CONTROLLER://:2\n")
+        self.assertEqual((found["listeners"], found["controller.quorum.voters"]),
+                         (wanted, "1@127.0.0.1:2"))
+        self.write("base.properties", "# a\\\nlisteners=A\\://\\:1,\\\r\n  CONTROLLER\\://\\:2 \n")
+        self.assertEqual(self.settings()["controller.quorum.voters"], "1@127.0.0.1:2")
 
     def test_cluster_id_has_a_variable_of_its_own(self):
         self.assertEqual(self.settings(**CLUSTER, CLUSTER_ID="abc")["cluster.id"], "abc")
@@ -253,6 +262,70 @@ class Health(Container):
         with self.node():
             self.assertEqual(self.health().returncode, 0)
         self.assertNotEqual(self.health().returncode, 0)
+
+    def start(self, running, node):
+        """Nodes 1 to 3 only vote, and node 4 is a broker."""
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        listeners = f"CONTROLLER://127.0.0.1:{self.port + node}"
+        environment = self.environment | {
+            "MILLRACE_CONFIG": f"{folder}/server.properties", "KAFKA_LOG_DIRS": f"{folder}/data",
+            "KAFKA_NODE_ID": str(node),
+            "KAFKA_PROCESS_ROLES": "broker" if node == 4 else "controller",
+            "KAFKA_LISTENERS": listeners + f",PLAINTEXT://127.0.0.1:{self.port}" * (node == 4),
+            "KAFKA_CONTROLLER_QUORUM_VOTERS":
+                ",".join(f"{n}@127.0.0.1:{self.port + n}" for n in (1, 2, 3))}
+        log = pathlib.Path(folder, "log")
+        with log.open("w") as out:
+            process = subprocess.Popen([ENTRYPOINT], env=environment, stdout=out, stderr=out)
+        running.callback(process.wait)
+        running.callback(process.kill)
+        until(lambda: socket.create_connection(("127.0.0.1", self.port + node)), 60,
+              passing=OSError).close()
+        return process, environment, log
+
+    def healthy(self, nodes, timeout_s):
+        """Checks all at once. An engine, too, ends a check that takes too long."""
+        checks = {node: subprocess.Popen(["timeout", str(timeout_s), HEALTHCHECK], env=environment,
+                                         stderr=subprocess.DEVNULL)
+                  for node, (_, environment, _) in nodes.items()}
+        found = {node for node, check in checks.items() if check.wait() == 0}
+        for process, _, log in nodes.values():
+            if process.poll() is not None:
+                raise RuntimeError(log.read_text())
+        return found
+
+    def test_the_checks_end_no_node_in_whichever_order_they_start(self):
+        self.use_the_real_program()
+        for place in range(4):
+            order, nodes = [1, 2, 3], {}
+            order.insert(place, 4)
+            with self.subTest(order), contextlib.ExitStack() as running:
+                for node in order:
+                    nodes[node] = self.start(running, node)
+                    self.healthy(nodes, 0.3)
+                    if {1, 2, 3} <= nodes.keys():
+                        until(lambda: self.healthy(nodes, 4) == nodes.keys(), 60, pause_s=0.1)
+
+    def test_kafkas_tool_finds_controllers_that_have_no_broker_yet(self):
+        self.use_the_real_program()
+        tool = os.path.join(self.dir, "kafka-cluster.sh")
+        os.symlink(self.stub, tool)
+        with contextlib.ExitStack() as running:
+            for node in 1, 2, 3:
+                self.start(running, node)
+
+            def rows(action):
+                done = subprocess.run(
+                    [tool, action, "--bootstrap-controller", f"127.0.0.1:{self.port + 2}"],
+                    capture_output=True, text=True, timeout=90, check=False)
+                self.assertEqual(done.returncode, 0, done.stderr)
+                return [line.split() for line in done.stdout.splitlines()]
+
+            self.assertEqual(rows("list-endpoints"), [
+                ["ID", "HOST", "PORT", "RACK", "ENDPOINT_TYPE"],
+                *([str(n), "127.0.0.1", str(self.port + n), "null", "controller"]
+                  for n in (1, 2, 3))])
+            self.assertEqual(len(rows("cluster-id")[0][2]), 22)
 
 
 if __name__ == "__main__":

@@ -288,6 +288,12 @@ class Image(unittest.TestCase):
                 cub kafka-ready -b localhost:9092 2 0""")
             self.assertEqual((done.stdout, done.returncode), ("a\n", 1), done.stderr)
 
+    def test_the_arguments_of_run_are_variables(self):
+        for run in "/etc/kafka/docker/run", "/etc/confluent/docker/run":
+            with Container([run, "KAFKA_CREATE_TOPICS=orders:6:1"]) as container:
+                container.await_line(RUNNING)
+                self.assertIn('"orders" with 6', container.kcat("-b", "localhost", "-L"))
+
     def test_probes_that_call_a_missing_tool_learn_what_to_use(self):
         with Container(ENTRYPOINT) as container:
             container.await_line(RUNNING)

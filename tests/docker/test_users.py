@@ -45,6 +45,29 @@ class Users(Container):
             self.assertTrue(self.logs_in("ann", "pw"))
             self.assertFalse(self.logs_in("bob", "pw"))
 
+    def test_a_variable_is_read_as_a_line_of_a_properties_file(self):
+        value = (f'{PLAIN} required \\\n  user_shop="first-\\\n  word" \\\n'
+                 '  user_till="a\\\\"b\\u0041";\n')
+        with self.node(KAFKA_LISTENER_NAME_SASL__PLAINTEXT_PLAIN_SASL_JAAS_CONFIG=value):
+            self.assertTrue(self.logs_in("shop", "first-word"))
+            self.assertTrue(self.logs_in("till", 'a"bA'))
+
+    def test_a_backslash_that_begins_no_escape_stays(self):
+        with self.node(KAFKA_CREATE_USERS=r"SCRAM-SHA-256=[name=ann,password=a\b\n]"):
+            self.assertTrue(self.logs_in("ann", r"a\b\n", "SCRAM-SHA-256"))
+
+    def test_bitnami_names_a_listener_with_one_underscore(self):
+        with self.node(KAFKA_CFG_LISTENER_NAME_SASL_PLAINTEXT_PLAIN_SASL_JAAS_CONFIG=ANN):
+            self.assertTrue(self.logs_in("ann", "pw"))
+
+    def test_the_name_of_a_variable_may_have_a_dash(self):
+        with self.node(**{
+                "KAFKA_LISTENERS": self.environment["KAFKA_LISTENERS"].replace(
+                    "SASL_PLAINTEXT", "MY-APPS"),
+                "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "MY-APPS:SASL_PLAINTEXT",
+                "KAFKA_LISTENER_NAME_MY-APPS_PLAIN_SASL_JAAS_CONFIG": ANN}):
+            self.assertTrue(self.logs_in("ann", "pw"))
+
     def test_the_variables_of_bitnami(self):
         odd = 'a"b\\c]$'
         self.write("passwords", f"pw,{odd}\r\n")
@@ -82,7 +105,7 @@ class Users(Container):
             self.assertFalse(self.logs_in("admin", "pw"))
 
     def test_users_that_nothing_reads_stop_the_start(self):
-        for name in ("KAFKA_CFG_LISTENER_NAME_SASL_PLAINTEXT_PLAIN_SASL_JAAS_CONFIG",
+        for name in ("KAFKA_LISTENER_NAME_SASL_PLAINTEXT_PLAIN_SASL_JAAS_CONFIG",
                      "KAFKA_LISTENER_NAME_SASL__PLAINTEXT_SASL_JAAS_CONFIG",
                      "KAFKA_SASL_JAAS_CONFIG"):
             self.assertIn("listener.name.sasl_plaintext.plain.sasl.jaas.config",

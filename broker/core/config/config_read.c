@@ -83,6 +83,8 @@ int config_read_file(struct config *c, const char *path)
 
 /* --- Environment --- */
 
+#define BITNAMI "KAFKA_CFG_" /* the prefix in its image */
+
 /* Makes KAFKA_LOG_DIRS log.dirs. Two underscores become one underscore, and three become a dash. */
 static void environment_name(const char *variable, size_t size, char *name)
 {
@@ -98,6 +100,15 @@ static void environment_name(const char *variable, size_t size, char *name)
         i += run - 1;
     }
     *name = '\0';
+}
+
+/* Bitnami's image has no double underscore, but knows these two names of listeners. */
+static void underscores_restore(char *name)
+{
+    static const char *const NAMES[] = {"sasl.ssl", "sasl.plaintext"};
+    FOR_EACH (one, NAMES, ARRAY_COUNT(NAMES))
+        for (char *at; (at = strstr(name, *one)) != NULL;)
+            at[strlen("sasl")] = '_';
 }
 
 /* Container images set other variables, such as KAFKA_HEAP_OPTS. */
@@ -120,15 +131,19 @@ static void read_variables(struct config *c, char **environment, const char *pre
         char name[256], where[256];
         environment_name(variable + skipped, size - skipped, name);
         snprintf(where, sizeof(where), "%.*s", (int)size, variable);
+        if (strcmp(prefix, BITNAMI) == 0)
+            underscores_restore(name);
         if (!is_setting(name))
             continue;
-        give(c, name, equals + 1, where);
+        char *value = properties_variable(equals + 1);
+        give(c, name, value, where);
+        free(value);
     }
 }
 
 int config_read_environment(struct config *c, char **environment)
 {
-    read_variables(c, environment, "KAFKA_CFG_"); /* the names of Bitnami's image */
+    read_variables(c, environment, BITNAMI);
     read_variables(c, environment, "KAFKA_");
     return 0;
 }
