@@ -129,6 +129,12 @@ def test_keys_and_region_come_from_the_named_profile(start, tmp_path):
                  "AWS_CONFIG_FILE": tmp_path / "config"}, remote_storage_region=None, **NO_KEYS))
 
 
+def test_the_names_in_a_profile_may_be_in_capitals(start, tmp_path):
+    (tmp_path / "keys").write_text(
+        f"[default]\nAWS_ACCESS_KEY_ID={KEY_ID}\nAWS_SECRET_ACCESS_KEY={SECRET}\n")
+    works(start({"AWS_SHARED_CREDENTIALS_FILE": tmp_path / "keys"}, **NO_KEYS))
+
+
 class Issuer:
     """Answers as STS, or as the service of a container or an instance. Only its newest session
     token counts. The store does not know them, so a proxy checks them and signs again."""

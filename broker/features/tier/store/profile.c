@@ -1,4 +1,4 @@
-/* Reads AWS's files. */
+/* Reads AWS's files, as its library for Python does. */
 #include "broker/features/tier/store/profile.h"
 
 #include <stdio.h>
@@ -15,8 +15,34 @@ const char *profile_variable(const char *name)
 
 /* A key without a value is the `parent` of the indented lines after it. "": there is none. */
 struct wanted {
-    const char *section, *parent, *key;
+    const char *kind, *name; /* of the section: [KIND NAME], or [NAME] if the kind is "" */
+    const char *parent, *key;
 };
+
+static bool is_section(struct slice title, struct wanted wanted)
+{
+    struct slice kind;
+    if (*wanted.kind == '\0')
+        return slice_equals_text(title, wanted.name);
+    if (slice_equals_text(title, "default"))
+        title = SLICE("profile default");
+    if (!slice_next(&title, ' ', &kind) || !slice_equals_text(kind, wanted.kind))
+        return false;
+    struct slice name = slice_trim(title);
+    if (name.size >= 2 && (name.data[0] == '"' || name.data[0] == '\'') &&
+        name.data[name.size - 1] == name.data[0])
+        name = slice_of(name.data + 1, name.size - 2);
+    return slice_equals_text(name, wanted.name);
+}
+
+/* The first of the two ends a key. */
+static char separator_of(struct slice line)
+{
+    FOR_EACH (c, line.data, line.size)
+        if (*c == '=' || *c == ':')
+            return (char)*c;
+    return '=';
+}
 
 static struct slice find_in(struct slice text, struct wanted wanted)
 {
@@ -31,14 +57,14 @@ static struct slice find_in(struct slice text, struct wanted wanted)
         parent = indent > parent_indent ? parent : SLICE("");
         if (line.data[0] == '[') {
             line = slice_of(line.data + 1, line.size - 1);
-            inside = slice_next(&line, ']', &name) && slice_equals_text(name, wanted.section);
-        } else if (!inside || !slice_next(&line, '=', &name)) {
+            inside = slice_next(&line, ']', &name) && is_section(name, wanted);
+        } else if (!inside || !slice_next(&line, separator_of(line), &name)) {
             continue;
         } else if (slice_trim(line).size == 0) {
             parent = slice_trim(name);
             parent_indent = indent;
-        } else if (slice_equals_text(slice_trim(name), wanted.key) &&
-                   slice_equals_text(parent, wanted.parent)) {
+        } else if (slice_equal_any_case(name, slice_from_text(wanted.key)) &&
+                   slice_equal_any_case(parent, slice_from_text(wanted.parent))) {
             found = slice_trim(line);
         }
     }
@@ -50,12 +76,15 @@ static bool file_get(bool of_config, struct wanted wanted, char *out, size_t siz
     const char *home = profile_variable("HOME");
     const char *path =
         profile_variable(of_config ? "AWS_CONFIG_FILE" : "AWS_SHARED_CREDENTIALS_FILE");
-    char usual[1024];
+    char whole[1024];
     struct buffer text = {0};
-    snprintf(usual, sizeof(usual), "%s/.aws/%s", home != NULL ? home : "",
-             of_config ? "config" : "credentials");
+    path = path != NULL ? path : of_config ? "~/.aws/config" : "~/.aws/credentials";
+    if (strncmp(path, "~/", 2) == 0) {
+        snprintf(whole, sizeof(whole), "%s%s", home != NULL ? home : "", path + 1);
+        path = whole;
+    }
     out[0] = '\0';
-    if (text_file_read(path != NULL ? path : usual, &text) == NULL)
+    if (text_file_read(path, &text) == NULL)
         snprintf(out, size, SLICE_FMT, SLICE_ARG(find_in(buffer_slice(&text), wanted)));
     text_wipe(&text);
     return out[0] != '\0';
@@ -64,17 +93,14 @@ static bool file_get(bool of_config, struct wanted wanted, char *out, size_t siz
 bool profile_get(const char *key, char *out, size_t size)
 {
     const char *name = profile_variable("AWS_PROFILE");
-    char section[256];
     name = name != NULL ? name : "default";
-    snprintf(section, sizeof(section), "%s%s", strcmp(name, "default") != 0 ? "profile " : "",
-             name);
-    return file_get(false, (struct wanted){name, "", key}, out, size) ||
-           file_get(true, (struct wanted){section, "", key}, out, size);
+    return file_get(false, (struct wanted){"", name, "", key}, out, size) ||
+           file_get(true, (struct wanted){"profile", name, "", key}, out, size);
 }
 
 const char *profile_endpoint(const char *service, const char *variable, char *out, size_t size)
 {
-    char value[200], section[256];
+    char value[200];
     const char *ignored = profile_variable("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS");
     if (ignored == NULL && profile_get("ignore_configured_endpoint_urls", value, sizeof(value)))
         ignored = value;
@@ -84,10 +110,8 @@ const char *profile_endpoint(const char *service, const char *variable, char *ou
         return profile_variable(variable);
     if (profile_variable("AWS_ENDPOINT_URL") != NULL)
         return profile_variable("AWS_ENDPOINT_URL");
-    bool has_services = profile_get("services", value, sizeof(value));
-    snprintf(section, sizeof(section), "services %s", value);
-    if (has_services &&
-        file_get(true, (struct wanted){section, service, "endpoint_url"}, out, size))
+    if (profile_get("services", value, sizeof(value)) &&
+        file_get(true, (struct wanted){"services", value, service, "endpoint_url"}, out, size))
         return out;
     return profile_get("endpoint_url", out, size) ? out : NULL;
 }

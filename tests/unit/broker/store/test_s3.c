@@ -102,6 +102,37 @@ TEST(the_endpoint_is_the_one_that_the_sdks_take)
     fclose(file);
 }
 
+static const char *value_in(const char *variable, const char *text, const char *key)
+{
+    static char value[32];
+    char path[32];
+    FILE *file = tmpfile();
+    fputs(text, file);
+    fflush(file);
+    snprintf(path, sizeof(path), "~/%d", fileno(file));
+    setenv("HOME", "/dev/fd", 1);
+    setenv(variable, path, 1);
+    profile_get(key, value, sizeof(value));
+    unsetenv(variable);
+    fclose(file);
+    return value;
+}
+
+TEST(a_profile_is_read_as_the_library_for_python_reads_it)
+{
+    const char *keys = "AWS_SHARED_CREDENTIALS_FILE", *config = "AWS_CONFIG_FILE";
+    clearenv();
+    assert_string_equal(value_in(keys, "[default]\nAWS_ACCESS_KEY_ID=Ab\n", "aws_access_key_id"),
+                        "Ab");
+    assert_string_equal(value_in(keys, "[default]\nregion: a=b\n", "region"), "a=b");
+    assert_string_equal(value_in(keys, "[default]\nregion = a:b\n", "region"), "a:b");
+    assert_string_equal(value_in(config, "[profile default]\nregion=a\n", "region"), "a");
+    setenv("AWS_PROFILE", "my own", 1);
+    assert_string_equal(value_in(config, "[profile  \"my own\"]\nregion=a\n", "region"), "a");
+    assert_string_equal(value_in(config, "[my own]\nregion=a\n", "region"), "");
+    assert_string_equal(value_in(keys, "[My own]\nregion=a\n", "region"), "");
+}
+
 TEST(a_query_is_encoded_as_it_is_signed)
 {
     struct buffer out = {0};
