@@ -104,6 +104,22 @@ def test_a_bucket_may_refuse_to_overwrite(start, proxy):
     works(node)
 
 
+@pytest.mark.parametrize("code", ["ConditionalRequestConflict", "OperationAborted"])
+def test_an_upload_that_meets_another_operation_is_sent_again(start, proxy, code):
+    met = set()
+
+    def conflict(request):
+        if request.method != "PUT" or request.path in met:
+            return None
+        met.add(request.path)
+        return refusal(409, code)
+
+    proxy.fault = conflict
+    node = start(remote_storage_endpoint=proxy.endpoint)
+    works(node)
+    assert code not in node.log(1)
+
+
 def test_a_policy_may_demand_that_uploads_do_not_overwrite(start, proxy):
     proxy.fault = lambda request: refusal(403, "AccessDenied") if (
         request.method == "PUT" and request.headers.get("if-none-match") != "*") else None

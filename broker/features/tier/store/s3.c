@@ -67,7 +67,7 @@ static int put(struct s3 *s, struct store_call *call)
         return err;
     /* On AWS, a policy that forbids overwriting demands this condition of every upload. */
     r.if_absent = true;
-    if (s3_send(s, &r, reason) != 0)
+    if (s3_send(s, &r, reason) != 0 && !(r.status == 412 && is_there(s, call)))
         return err;
     atomic_store(&s->puts_if_absent, true);
     return 0;

@@ -179,6 +179,12 @@ static bool is_throttled(const struct sending *x)
            is(x, "RequestLimitExceeded") || is(x, "TooManyRequestsException");
 }
 
+/* Status 409: another operation on that object was under way. */
+static bool is_conflict(const struct sending *x)
+{
+    return is(x, "ConditionalRequestConflict") || is(x, "OperationAborted");
+}
+
 /* Not all stores name the clock as the cause, so any refusal counts. */
 static bool clock_adjusted(struct sending *x, const struct web_answer *a)
 {
@@ -270,7 +276,8 @@ static int refused(struct sending *x, struct web_answer *a)
     bool denied = a->status == 400 || a->status == 401 || a->status == 403;
     if ((a->status >= 500 && a->status != 501) || a->status == 429 || a->status == 408 ||
         a->status == 200 || is(x, "RequestTimeout") || is(x, "BadDigest") ||
-        is(x, "IncompleteBody") || is_throttled(x) || (denied && clock_adjusted(x, a)) ||
+        is(x, "IncompleteBody") || is_throttled(x) || is_conflict(x) ||
+        (denied && clock_adjusted(x, a)) ||
         (denied && credentials_refused(x->s->credentials, clock_wall_ms() + x->ahead_ms, &x->keys)))
         return -EAGAIN;
     return a->status == 401 || a->status == 403 ? -EACCES : -EIO;
