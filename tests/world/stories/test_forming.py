@@ -1,5 +1,6 @@
 """A cluster is formed once, and two clusters with one id do not serve in silence."""
 import shutil
+import time
 
 import pytest
 
@@ -35,7 +36,7 @@ def start_two_empty(cluster, first_size):
 
 
 def test_empty_voters_explain_their_wait_and_join_the_one_with_data(make_cluster):
-    cluster = make_cluster(1, cluster_id=ID)
+    cluster = make_cluster(1, cluster_id=ID, controller_quorum_form_wait_ms=30000)
     start_two_empty(cluster, 1)
     await_line(cluster, 2, "a new, empty cluster is formed without them in 2")
     assert f'missing="1@{cluster.quorum_address(1)} (connection refused)"' in cluster.log(2)
@@ -61,10 +62,13 @@ def test_a_folder_of_three_nodes_under_a_file_for_one_says_whom_it_awaits(cluste
     until(lambda: command(cluster, "status").returncode == 0, what="a status that is well")
 
 
-def test_setting_forbids_a_new_cluster_after_two_lost_disks(make_cluster):
-    cluster = make_cluster(3, controller_quorum_form_wait_ms=-1)
+def test_no_new_cluster_is_formed_after_two_lost_disks(make_cluster):
+    cluster = make_cluster(3)
+    said = {node: len(cluster.log(node)) for node in (2, 3)}
     start_two_empty(cluster, 3)
     await_line(cluster, 2, "no new cluster is formed without them")
+    time.sleep(120)
+    assert "forming a new cluster" not in cluster.log(2)[said[2]:] + cluster.log(3)[said[3]:]
     assert command(cluster, "restore").returncode == 0
     cluster.up_again()
     await_voters(cluster, {1, 2, 3})
