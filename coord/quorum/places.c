@@ -10,7 +10,8 @@
  *   3. the address in the log, if the file does not name the member, and the cluster has not moved
  * After a move, the addresses in the log may be those of a cluster that still runs, and whose
  * folders were copied. Its nodes have the same Raft ids and would not refuse. The cluster counts as
- * moved when this node has another address than before and finds no leader at its start.
+ * moved if this node or a voter has ever changed its address, and the log lacks most addresses of
+ * this node's file. The marker keeps the first fact, because the log keeps old addresses of voters.
  */
 #include <stdio.h>
 #include <string.h>
@@ -60,13 +61,36 @@ const char *places_in_file(const struct quorum *q, int32_t node_id)
     return NULL;
 }
 
+static bool is_in_log(const struct quorum *q, const char *address)
+{
+    FOR_EACH (s, q->raft.configuration.servers, (int)q->raft.configuration.n) {
+        if (strcmp(s->address, address) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool cluster_has_moved(const struct quorum *q)
+{
+    int others = 0, known = 0;
+    if (!q->marker.moved)
+        return false;
+    FOR_EACH (voter, q->options.voters, q->options.voters_count) {
+        if (voter->node_id == q->options.node_id || strcmp(voter->address, q->address) == 0)
+            continue;
+        others++;
+        known += is_in_log(q, voter->address);
+    }
+    return 2 * known <= others;
+}
+
 /* The address that does not come from the member itself; "" if there is none to trust. */
 static const char *written(const struct quorum *q, raft_id id, const char *in_log)
 {
     const char *in_file = places_in_file(q, raft_id_node(id));
     if (in_file != NULL)
         return in_file;
-    return q->places.moved ? "" : in_log;
+    return cluster_has_moved(q) ? "" : in_log;
 }
 
 const char *places_find(const struct quorum *q, const struct raft_server *server)
@@ -76,6 +100,27 @@ const char *places_find(const struct quorum *q, const struct raft_server *server
         return q->address;
     return place != NULL && place->named[0] != '\0' ? place->named
                                                     : written(q, server->id, server->address);
+}
+
+void places_found(struct quorum *q, int32_t node_id, const char *address)
+{
+    if (!q->raft_running)
+        return;
+    FOR_EACH (s, q->raft.configuration.servers, (int)q->raft.configuration.n) {
+        if (raft_id_node(s->id) == node_id && places_find(q, s)[0] == '\0')
+            prefetch_note(q, s->id, address);
+    }
+}
+
+void places_review(struct quorum *q)
+{
+    FOR_EACH (s, q->raft.configuration.servers, (int)q->raft.configuration.n) {
+        if (!q->marker.moved && s->role == RAFT_VOTER &&
+            strcmp(places_find(q, s), s->address) != 0) {
+            q->marker.moved = true;
+            marker_write(q->dir, &q->marker);
+        }
+    }
 }
 
 const char *places_locate(void *arg, raft_id id, const char *in_log)
@@ -134,5 +179,6 @@ int32_t places_majority_us(const struct quorum *q, raft_id id)
 void places_begin(struct quorum *q)
 {
     const char *former = q->marker.address;
-    q->places.moved = former[0] != '\0' && strcmp(former, q->address) != 0;
+    if (former[0] != '\0' && strcmp(former, q->address) != 0)
+        q->marker.moved = true; /* it is written with the new address */
 }

@@ -38,6 +38,7 @@ struct quorum_marker {
                                         * that is formed under a given cluster.id sets it, too */
     bool restoring;                    /* a restore began and has not ended */
     bool from_file;                    /* that restore is from a file: raft/ is incomplete */
+    bool moved;   /* this node or a voter has changed its address: see places.c */
     bool damaged; /* not stored; the marker was there but its content cannot be true */
 };
 
@@ -196,7 +197,6 @@ struct member_place {
 
 struct member_places {
     VEC(struct member_place) list;
-    bool moved; /* this node had another address before, and found no leader when it started */
 };
 
 /* The values from which the status was last made. */
@@ -388,6 +388,10 @@ void places_greeted(void *arg, raft_id id, const struct transport_answer *answer
 int32_t places_majority_us(const struct quorum *q, raft_id id);
 /* Notes the address that a member has named itself. */
 void prefetch_note(struct quorum *q, raft_id id, const char *address);
+/* Notes that this node has answered at an address that the file has without an id. */
+void places_found(struct quorum *q, int32_t node_id, const char *address);
+/* Notes in the marker if a voter is not where the log says. */
+void places_review(struct quorum *q);
 /* The address in controller.quorum.voters; NULL: the node is not named there. */
 const char *places_in_file(const struct quorum *q, int32_t node_id);
 /* The most likely address of a member; "" if none is known. */

@@ -3,7 +3,7 @@
  * node without a log gets one.
  *
  *   no log, and this node never voted: ask the voters (PROBING)
- *       all are empty, or a majority is for a while (forming.h)
+ *       all are empty (forming.h)
  *                                -> bootstrap with the configured voters; the Raft id comes from
  *                                   the node id
  *       one belongs to a cluster -> take a new Raft id, start empty, ask the leader (ASKING). The
@@ -491,6 +491,9 @@ static void answered(void *arg, const struct transport_answer *answer)
     else if (answer != NULL && question.voter != NULL && question.voter->node_id >= 0 &&
              question.voter->node_id != answer->node_id)
         note_other(q, question.voter, answer->node_id);
+    else if (answer != NULL && question.voter != NULL &&
+             strcmp(answer->cluster_id, q->marker.cluster_id) == 0)
+        places_found(q, answer->node_id, question.address);
     question.done(q, answer);
 }
 
@@ -571,8 +574,6 @@ static void compared(struct quorum *q, const struct transport_answer *answer)
      * know which cluster is right. */
     if (answer != NULL && answer->node_id != q->options.node_id) {
         ours = strcmp(answer->cluster_id, q->marker.cluster_id) == 0;
-        if (ours && answer->leader_id >= 0)
-            q->places.moved = false; /* only this node has moved */
         if (!ours && answer->status == STATUS_FORMED)
             snprintf(j->cluster_id, sizeof(j->cluster_id), "%s", answer->cluster_id);
     }
@@ -619,11 +620,9 @@ static void compare(struct quorum *q)
 }
 
 /* An operator who set cluster.id has said which folder is right. The folder was compared with it
- * already. A node that has moved asks whether the others have, too. */
+ * already. */
 static bool must_compare(const struct quorum *q)
 {
-    if (q->places.moved && q->marker.cluster_id[0] != '\0' && !votes_alone(q))
-        return true;
     if (q->marker.cluster_id[0] == '\0' || !slice_is_null(q->options.cluster_id))
         return false;
     return !votes_alone(q) ||
@@ -699,6 +698,7 @@ static void watch(struct quorum *q)
     int64_t now_ms = clock_monotonic_ms();
     members_turn(q);
     rivals_turn(q);
+    places_review(q);
     if (leader_heard(q, now_ms) || q->marker.cluster_id[0] == '\0') {
         j->leaderless_since_ms = 0;
         j->waiting_since_ms = now_ms;

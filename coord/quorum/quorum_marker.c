@@ -58,6 +58,8 @@ int marker_read(const char *dir, struct quorum_marker *out)
             out->restored = strtoull(value, NULL, 10);
         else if (strcmp(line, "restoring") == 0)
             out->restoring = true, out->from_file = strcmp(value, "file") == 0;
+        else if (strcmp(line, "moved") == 0)
+            out->moved = true;
         else if (strcmp(line, "cluster.id") == 0)
             snprintf(out->cluster_id, sizeof(out->cluster_id), "%s", value);
         else if (strcmp(line, "address") == 0)
@@ -100,6 +102,8 @@ static int write_file(const char *dir, const struct quorum_marker *m)
                   m->raft_id, m->cluster_id, m->address);
     if (m->restored != 0)
         buffer_printf(&text, "restored=%" PRIu64 "\n", m->restored);
+    if (m->moved)
+        buffer_printf(&text, "moved=true\n");
     if (m->restoring)
         buffer_printf(&text, "restoring=%s\n", m->from_file ? "file" : "log");
     buffer_append(&text, "", 1);
