@@ -25,12 +25,12 @@ void self_deinit(struct self *s)
 
 bool self_has_lease(const struct self *s)
 {
-    return !atomic_load(&s->fenced) && clock_monotonic_ms() < atomic_load(&s->lease_end_ms);
+    return !atomic_load(&s->fenced) && deadline_late_ms(&s->lease) < 0;
 }
 
 bool self_lease_may_return(const struct self *s, int64_t session_ms)
 {
-    int64_t late_ms = clock_monotonic_ms() - atomic_load(&s->lease_end_ms);
+    int64_t late_ms = deadline_late_ms(&s->lease);
     return !atomic_load(&s->fenced) && !atomic_load(&s->resigned) && !atomic_load(&s->stopping) &&
            late_ms >= 0 && late_ms < session_ms;
 }
@@ -39,10 +39,9 @@ enum read_right self_reading(const struct self *s)
 {
     if (atomic_load(&s->fenced))
         return READING_NOTHING;
-    int64_t now_ms = clock_monotonic_ms();
-    if (now_ms < atomic_load(&s->lease_end_ms) || now_ms < atomic_load(&s->read_lease_end_ms))
+    if (deadline_late_ms(&s->lease) < 0)
         return READING_ALL;
-    return now_ms < atomic_load(&s->alone_end_ms) ? READING_RECORDS : READING_NOTHING;
+    return clock_monotonic_ms() < atomic_load(&s->alone_end_ms) ? READING_RECORDS : READING_NOTHING;
 }
 
 bool self_is_left_behind(const struct self *s)

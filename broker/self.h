@@ -7,6 +7,7 @@
 
 #include <stdatomic.h>
 
+#include "proto/base/deadline.h"
 #include "proto/base/slice.h"
 #include "proto/base/thread.h"
 #include "proto/base/troubles.h"
@@ -31,11 +32,9 @@ struct self {
     _Atomic int64_t broker_epoch; /* -1: not registered yet */
     _Atomic bool fenced;
     _Atomic bool replaced; /* it has had no lease for a while, and other brokers may have one */
-    /* Until this time the controller counts this node as alive (monotonic clock). */
-    _Atomic int64_t lease_end_ms;
-    _Atomic int64_t read_lease_end_ms; /* until this time no controller can have fenced it */
-    _Atomic int64_t alone_end_ms;      /* until this time it counts as being without a controller */
-    _Atomic int64_t common_index;      /* all unfenced brokers have the roles of this image */
+    struct deadline lease; /* until then the controller counts this node as alive */
+    _Atomic int64_t alone_end_ms; /* until this time it counts as being without a controller */
+    _Atomic int64_t common_index; /* all unfenced brokers have the roles of this image */
     _Atomic enum cluster_start cluster_start;
     _Atomic int64_t started_ms; /* 0: it has not started yet */
     _Atomic bool handing_over;  /* leaving: batches wait for the next leader */

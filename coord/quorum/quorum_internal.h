@@ -15,6 +15,7 @@
 #include "coord/quorum/quorum_log.h"
 #include "coord/quorum/transport.h"
 #include "proto/base/buffer.h"
+#include "proto/base/deadline.h"
 #include "proto/base/rng.h"
 #include "proto/base/thread.h"
 
@@ -288,6 +289,7 @@ struct quorum {
 
     raft_term lead_term;      /* term for which the barrier was sent; 0: this node does not lead */
     bool ready;               /* that barrier is applied */
+    struct deadline awake;    /* for the next turn; libraft does not see that the machine slept */
     struct pulse pulse;       /* whether this node certainly leads; any thread may ask */
     bool forming;             /* FORM_CLUSTER was submitted */
     int64_t hurried_until_ms; /* until then the election timeout is short; 0: it is not */

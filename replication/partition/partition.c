@@ -452,6 +452,24 @@ static bool gap_is_believed(const struct partition *p, int64_t offset)
            partition_is_mirrored(p);
 }
 
+/* A leader that has let go learns of its successor only with the metadata, which may be seconds
+ * later if its disk is slow. The successor may have committed more by then. */
+static bool knows_committed_end(const struct partition *p)
+{
+    bool has_let_go = (p->state.successor.named && p->proposed) ||
+                      (p->leaving && p->handover.missing == 0 && p->state.isr_count > 1);
+    return partition_watermark_is_known(p) && !has_let_go;
+}
+
+/* A follower in the ISR has all that is committed, and hears of the commit a moment later. */
+static void end_judge(const struct partition *p, struct partition_read *out)
+{
+    bool leads = p->role == PARTITION_LEADER;
+    out->knows_end = leads ? knows_committed_end(p)
+                           : partition_node_in(p->state.isr, p->state.isr_count, p->node_id);
+    out->possible_end = leads && out->knows_end ? p->high_watermark : log_end_offset(p->log);
+}
+
 enum error_code partition_read(struct partition *p, int64_t offset, int32_t last_fetched_epoch,
                                enum partition_read_upto upto, int32_t bytes_max, bool at_least_one,
                                struct partition_read *out)
@@ -470,6 +488,7 @@ enum error_code partition_read_within(struct partition *p, int64_t offset,
                                    .log_start_offset = partition_start_offset(p),
                                    .diverging_epoch = -1,
                                    .diverging_end_offset = -1};
+    end_judge(p, out);
     if (diverges(p, last_fetched_epoch, offset, &out->diverging_epoch,
                  &out->diverging_end_offset)) {
         out->diverging = true;
@@ -522,15 +541,6 @@ enum error_code partition_read_within(struct partition *p, int64_t offset,
         out->end =
             (struct read_end){out->log.end_offset, log_epoch_at(p->log, out->log.end_offset - 1)};
     return err;
-}
-
-/* A leader that has let go learns of its successor only with the metadata, which may be seconds
- * later if its disk is slow. The successor may have committed more by then. */
-static bool knows_committed_end(const struct partition *p)
-{
-    bool has_let_go = (p->state.successor.named && p->proposed) ||
-                      (p->leaving && p->handover.missing == 0 && p->state.isr_count > 1);
-    return partition_watermark_is_known(p) && !has_let_go;
 }
 
 /* The other site takes over at the end that a sealed leader tells it. Records above that would be

@@ -253,6 +253,10 @@ struct partition_read {
     int64_t high_watermark;
     int64_t last_stable_offset;
     int64_t log_start_offset;
+    /* Acknowledged records may reach this far. It is above the high watermark if a leader does not
+     * know its committed end, or a follower may not have heard of it yet. */
+    int64_t possible_end;
+    bool knows_end; /* false: records may be committed that this replica cannot serve for long */
     bool diverging; /* last_fetched_epoch does not match this log's history; nothing was read */
     int32_t diverging_epoch;
     int64_t diverging_end_offset;

@@ -31,7 +31,8 @@ class Disk(ctypes.Structure):
 
 
 class Host(ctypes.Structure):
-    _fields_ = [*_numbers("is_off wall_ahead_ns monotonic_ahead_ns"), ("disks", Disk * DISKS)]
+    _fields_ = [*_numbers("is_off wall_ahead_ns monotonic_ahead_ns slept_ns"),
+                ("disks", Disk * DISKS)]
 
 
 class Link(ctypes.Structure):

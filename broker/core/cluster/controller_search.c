@@ -1,7 +1,6 @@
 /* One connection to each voter, with one question on its way at a time. */
 #include "broker/core/cluster/controller_search.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -10,7 +9,7 @@
 #include "proto/messages.h"
 #include "proto/text/address.h"
 
-#define ASK_MS 100 /* several rounds have to fit into one lease */
+#define ASK_MS 100 /* the broker should find a new controller before its session ends */
 
 struct voter {
     struct controller_search *all;
@@ -18,33 +17,16 @@ struct voter {
     int32_t node_id;
     char address[QUORUM_ADDRESS_SIZE];
     bool under_way;
-    int64_t sent_ms;
-    int64_t refused_ms; /* when the last request was sent, if it was refused; else 0 */
 };
 
 struct controller_search {
     const struct link_parts *parts;
-    struct read_lease *reads;
     int64_t ask_ms;                         /* nobody is asked before */
     struct voter voters[QUORUM_VOTERS_MAX]; /* in the order of quorum_status.voters */
     int voters_count;
     struct voter leader; /* the last one that has answered as the controller */
     int64_t term;        /* in which it leads; -1: not known */
 };
-
-/* Returns the latest time since which half of the voters or more have refused, or 0. */
-static int64_t no_majority_ms(const struct controller_search *s)
-{
-    int64_t latest_ms = 0;
-    FOR_EACH (v, s->voters, s->voters_count) {
-        int since = 0;
-        FOR_EACH (other, s->voters, s->voters_count)
-            since += other->refused_ms >= v->refused_ms;
-        if (2 * since >= s->voters_count)
-            latest_ms = MAX(latest_ms, v->refused_ms);
-    }
-    return latest_ms;
-}
 
 static void answered(void *arg, int err, const void *response)
 {
@@ -53,10 +35,6 @@ static void answered(void *arg, int err, const void *response)
     struct voter *v = arg;
     struct controller_search *s = v->all;
     v->under_way = false;
-    v->refused_ms = err == -ECONNREFUSED ? v->sent_ms : 0;
-    int64_t sign_ms = v->refused_ms != 0 ? no_majority_ms(s) : 0;
-    if (sign_ms != 0)
-        read_lease_extend(s->reads, sign_ms);
     /* Only the controller names itself. It may answer under the name of another voter that is down,
      * but that name will lead elsewhere again. */
     if (err == 0 && answer->leader_id == v->node_id) {
@@ -79,7 +57,6 @@ static void ask(struct voter *v, int32_t node_id, const struct broker_hello_requ
         address_join(host, port, v->address, sizeof(v->address));
     }
     v->under_way = true;
-    v->sent_ms = clock_monotonic_ms();
     client_log_nothing(v->client);
     client_send(v->client, API_BROKER_HELLO, 0, in,
                 config_number(parts->config, CONFIG_SESSION_TIMEOUT_MS), answered, v);
@@ -136,14 +113,12 @@ void controller_search_name_leader(const struct controller_search *s, struct quo
     snprintf(status->leader_address, sizeof(status->leader_address), "%s", s->leader.address);
 }
 
-struct controller_search *controller_search_start(const struct link_parts *parts,
-                                                  struct read_lease *reads)
+struct controller_search *controller_search_start(const struct link_parts *parts)
 {
     struct controller_search *s = mem_zalloc(sizeof(*s));
     /* Nobody is asked before the first controller has answered. Until then the voters' addresses
      * may be those of a cluster whose folders were copied (coord/quorum/places.c). */
-    *s =
-        (struct controller_search){.parts = parts, .reads = reads, .ask_ms = INT64_MAX, .term = -1};
+    *s = (struct controller_search){.parts = parts, .ask_ms = INT64_MAX, .term = -1};
     FOR_EACH (v, s->voters, QUORUM_VOTERS_MAX)
         v->all = s;
     return s;

@@ -2,20 +2,18 @@
  * While the controller is silent, a broker asks all voters at once which of them leads.
  *
  * A node whose metadata log stands still learns of no new controller from its own quorum. It finds
- * that controller here, which then hears what is wrong with it. And voters that refuse the
- * connection may prove that there is no controller (read_lease.h).
+ * that controller here, which then hears what is wrong with it.
  *
  * All of it runs on the link's thread.
  */
 #pragma once
 
-#include "broker/core/cluster/read_lease.h"
+#include "broker/core/cluster/link.h"
 
 struct controller_search;
 
-/* `parts` and `reads` must outlive it. */
-struct controller_search *controller_search_start(const struct link_parts *parts,
-                                                  struct read_lease *reads) ON(NET);
+/* `parts` must outlive it. */
+struct controller_search *controller_search_start(const struct link_parts *parts) ON(NET);
 void controller_search_stop(struct controller_search *s) ON(NET);
 /* A controller has answered a hello, and gets the next one after this time. */
 void controller_search_put_off(struct controller_search *s, int64_t next_ms) ON(NET);

@@ -74,9 +74,8 @@ static void folders_watch(struct health_reports *h, int64_t now_ms)
     h->held_up = stalled_ms >= PROBE_MS && net_stuck_ms(h->parts->net) >= stall_ms / 2;
 }
 
-/* Without a quorum no broker has a lease, so clients may as well wait here. Voters that have ended
- * show that (read_lease.h), and so do most peers if they stand still. And a process that was paused
- * gets the time to learn what has happened. */
+/* Without a quorum no broker has a lease, so clients may as well wait here. That is likely if most
+ * peers are down. And a process that was paused gets the time to learn what has happened. */
 static bool is_replaced(struct health_reports *h) ON(NET)
 {
     int64_t now_ms = clock_monotonic_ms();

@@ -45,7 +45,7 @@ struct link {
     struct controller_search *search;
     bool hello_out;
     bool hello_again;
-    int64_t hello_sent_ms;
+    struct deadline hello_sent;
     int resets; /* hellos in a row for which the controller closed the connection */
     bool want_shutdown;
     bool outside;                /* the log line about being drained and unregistered was written */
@@ -111,8 +111,8 @@ static void hello_accepted(struct link *l, const struct broker_hello_response *r
     bool was_fenced = atomic_exchange(&self->fenced, r->fenced);
     /* The lease starts when the hello was sent, because the controller cannot have received it
      * earlier. */
-    atomic_store(&self->lease_end_ms,
-                 MUTANT(MUTANT_LEASE_NEVER_ENDS) ? INT64_MAX : l->hello_sent_ms + r->lease_ms);
+    deadline_set_after(&self->lease, &l->hello_sent,
+                       MUTANT(MUTANT_LEASE_NEVER_ENDS) ? INT64_MAX / 2 : r->lease_ms);
     atomic_store(&self->common_index, r->common_index);
     read_lease_heard(l->reads);
     if (was_fenced != r->fenced)
@@ -318,7 +318,7 @@ static void hello(struct link *l)
     /* The answer may not come, and the health and the search need their turns. */
     hello_after(l, TURN_MS);
     l->hello_out = true;
-    l->hello_sent_ms = clock_monotonic_ms();
+    deadline_set(&l->hello_sent, 0);
     if (l->own)
         hello_self(l, &in, &arena);
     else
@@ -415,7 +415,7 @@ static void start_run(void *arg)
     CHECK(l->timer != NULL);
     l->health = health_reports_start(&l->parts);
     l->reads = read_lease_start(&l->parts);
-    l->search = controller_search_start(&l->parts, l->reads);
+    l->search = controller_search_start(&l->parts);
     hello_after(l, 1);
 }
 

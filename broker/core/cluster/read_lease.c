@@ -1,23 +1,16 @@
-/* Sets the times in struct self until which consumers are served without a lease. */
+/* Sets the time in struct self until which consumers are served without a lease. */
 #include "broker/core/cluster/read_lease.h"
 
 #include <stdlib.h>
 
-#include "coord/controller/controller.h"
 #include "proto/base/clock.h"
 
 struct read_lease {
     struct self *self;
-    int64_t session_ms, lease_ms;
+    int64_t session_ms;
     int64_t silent_ms; /* since when this process has run without an answer of a controller */
     int64_t turned_ms;
 };
-
-void read_lease_extend(struct read_lease *r, int64_t sign_ms)
-{
-    if (self_reading(r->self) == READING_ALL)
-        atomic_store(&r->self->read_lease_end_ms, sign_ms + r->lease_ms);
-}
 
 void read_lease_turn(struct read_lease *r)
 {
@@ -34,7 +27,6 @@ void read_lease_turn(struct read_lease *r)
 void read_lease_heard(struct read_lease *r)
 {
     r->silent_ms = clock_monotonic_ms();
-    atomic_store(&r->self->read_lease_end_ms, 0);
     atomic_store(&r->self->alone_end_ms, 0);
 }
 
@@ -43,8 +35,6 @@ struct read_lease *read_lease_start(const struct link_parts *parts)
     struct read_lease *r = mem_zalloc(sizeof(*r));
     r->self = parts->self;
     r->session_ms = config_number(parts->config, CONFIG_SESSION_TIMEOUT_MS);
-    r->lease_ms =
-        controller_lease_ms(r->session_ms, config_number(parts->config, CONFIG_QUORUM_ELECTION_MS));
     return r;
 }
 

@@ -123,7 +123,8 @@ static struct watch *watch_if_idle(const struct request *req, const struct fetch
     const struct fetch_partition_result *o = &st->found[i];
     bool known =
         w->may_idle && o->records.file == NULL && o->high_watermark == w->told_high_watermark;
-    if (watcher == NULL || st->sources[i] == NULL || !(known || fetch_streams(st, w)))
+    if (watcher == NULL || st->sources[i] == NULL || o->error_code != ERR_NONE ||
+        !(known || fetch_streams(st, w)))
         return NULL;
     struct partition_reader reader = {.fetch = fetch_position_of(st, w),
                                       .any_role = fetch_reads_any_role(req, st),
@@ -198,6 +199,8 @@ static void answer(struct request *req, struct fetch_state *st, struct watcher *
     struct fetch_news *news = arena_need(&req->arena, sizeof(*news) * (size_t)st->plan.count);
     int64_t now_ms = clock_monotonic_ms();
     for (int i = 0; i < st->plan.count; i++) {
+        if (st->committed[i].is_unknown)
+            fetch_refuse(req, &st->found[i], ERR_NOT_LEADER_OR_FOLLOWER);
         news[i] = news_of(req, st, i, watcher);
         req->conn->has_read |= news[i].records;
     }
@@ -277,8 +280,8 @@ static void park_all(struct request *req, const struct fetch_state *st, struct w
         struct replica *r = st->sources[i]; /* a round with an error is not parked */
         /* A consumer has seen everything below this watermark, and it was too little. A follower
          * has everything below its position, or is about to get it. */
-        int64_t seen =
-            kind == WAIT_COMMITTED_DATA ? st->found[i].high_watermark : fetch_read_offset(st, w);
+        int64_t seen = kind == WAIT_COMMITTED_DATA ? st->committed[i].high_watermark
+                                                   : fetch_read_offset(st, w);
         if (st->tier_loads[i] >= 0)
             request_await_data(req, r, WAIT_TIER_LOAD, st->tier_loads[i]);
         else
@@ -315,6 +318,7 @@ static void plan_extend(struct request *req, struct fetch_state *st, struct fetc
     st->capacity = st->plan.capacity;
     st->found = arena_need(&req->arena, sizeof(*st->found) * (size_t)st->capacity);
     st->ends = arena_need(&req->arena, sizeof(*st->ends) * (size_t)st->capacity);
+    st->committed = arena_need(&req->arena, sizeof(*st->committed) * (size_t)st->capacity);
     st->sources = arena_need(&req->arena, sizeof(struct replica *) * (size_t)st->capacity);
     st->put_off = arena_need(&req->arena, sizeof(bool) * (size_t)st->capacity);
     st->tier_loads = arena_need(&req->arena, sizeof(int64_t) * (size_t)st->capacity);

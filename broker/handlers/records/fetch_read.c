@@ -216,15 +216,32 @@ enum read_right fetch_reading(const struct request *req, const struct fetch_stat
     return self_has_lease(req->parts->self) ? READING_ALL : READING_NOTHING;
 }
 
+static bool is_at_end(const struct replica_read *want, const struct partition_read *read)
+{
+    return want->offset >=
+           (want->upto == READ_TO_LAST_STABLE ? read->last_stable_offset : read->high_watermark);
+}
+
 /* A broker that may have been replaced does not say that there are no records: the consumer would
  * wait here for ever, or give up its position. It sends the consumer to look for the leader. */
 static enum error_code only_records(enum error_code err, const struct replica_read *want,
                                     const struct partition_read *read)
 {
-    int64_t end =
-        want->upto == READ_TO_LAST_STABLE ? read->last_stable_offset : read->high_watermark;
-    bool none = err == ERR_NONE && (read->diverging || want->offset >= end);
+    bool none = err == ERR_NONE && (read->diverging || is_at_end(want, read));
     return none || err == ERR_OFFSET_OUT_OF_RANGE ? ERR_NOT_LEADER_OR_FOLLOWER : err;
+}
+
+/* Consumers stop where the answer says that the log ends. So while more may be committed, it names
+ * a later end; a client would take -1 for an end that it has passed. A consumer that has read all
+ * that is known waits, as a new leader usually learns its end at once, and then gets an error. */
+static void end_tell(const struct replica_read *want, const struct partition_read *read,
+                     bool has_lease, struct fetch_end *end, struct fetch_partition_result *o)
+{
+    bool is_known = has_lease && read->knows_end;
+    end->is_unknown = !is_known && !read->diverging && is_at_end(want, read);
+    o->high_watermark = MAX(read->possible_end, read->high_watermark + (is_known ? 0 : 1));
+    if (want->upto == READ_TO_LAST_STABLE && o->high_watermark > read->high_watermark)
+        o->last_stable_offset = o->high_watermark;
 }
 
 static enum error_code read_one(struct request *req, const struct fetch_state *st,
@@ -278,6 +295,9 @@ static enum error_code read_one(struct request *req, const struct fetch_state *s
      * Kafka. */
     if (err == ERR_NONE || (err == ERR_OFFSET_OUT_OF_RANGE && st->replica_id >= 0))
         read_fill(req, &read, o, round);
+    st->committed[i].high_watermark = read.high_watermark;
+    if (err == ERR_NONE && st->replica_id < 0 && o->preferred_read_replica < 0)
+        end_tell(&want, &read, reading == READING_ALL, &st->committed[i], o);
     /* Only Kafka's metadata log uses this field. Older followers ignore it. */
     if ((err == ERR_NONE || err == ERR_OFFSET_OUT_OF_RANGE) && st->replica_id >= 0 &&
         read.log.purges.end_offset > 0)
@@ -312,6 +332,12 @@ static void found_reset(struct request *req, int32_t index, struct fetch_partiti
     o->aborted_transactions_count = in->isolation_level == 1 ? 0 : -1;
 }
 
+void fetch_refuse(struct request *req, struct fetch_partition_result *o, enum error_code err)
+{
+    found_reset(req, o->partition_index, o);
+    o->error_code = (int16_t)err;
+}
+
 /* Returns the error for a partition that the client may not read, or ERR_NONE. */
 static enum error_code want_check(struct request *req, const struct fetch_state *st,
                                   const struct fetch_want *w, const struct image_topic *topic)
@@ -337,6 +363,7 @@ void fetch_read_all(struct request *req, struct fetch_state *st, struct fetch_ro
         const struct image_topic *topic = fetch_topic_of(req, w);
         found_reset(req, w->partition, &st->found[i]);
         st->put_off[i] = false;
+        st->committed[i] = (struct fetch_end){0};
         enum error_code err = want_check(req, st, w, topic);
         if (err == ERR_NONE)
             err = read_one(req, st, topic, i, round);

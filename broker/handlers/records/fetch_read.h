@@ -6,10 +6,17 @@
 #include "broker/handlers/records/fetch_sessions.h"
 #include "broker/handlers/records/read_replica.h"
 
+/* What a round has found about the committed end of a partition. */
+struct fetch_end {
+    int64_t high_watermark; /* a consumer may be told a higher one */
+    bool is_unknown;        /* the consumer has reached it, but more may be committed */
+};
+
 struct fetch_state {
     struct fetch_plan plan;
     struct fetch_partition_result *found; /* the results for plan.wants, in the same order */
     struct read_end *ends;                /* in the same order: of the records of a stream */
+    struct fetch_end *committed;          /* in the same order */
     struct replica **sources; /* in the same order: the replicas that were read; only in a round */
     bool *put_off;            /* in the same order: there may be records, but not in this round */
     int64_t *tier_loads;      /* in the same order: not -1 while the records come from the store */
@@ -54,3 +61,5 @@ bool fetch_gets_no_records(const struct request *req, const struct fetch_state *
  * it see records only up to the watermark that it knows. */
 bool fetch_wants_watermarks(const struct request *req, const struct fetch_state *st);
 void fetch_read_all(struct request *req, struct fetch_state *st, struct fetch_round *round) ON(NET);
+/* Replaces a result without records by an error. */
+void fetch_refuse(struct request *req, struct fetch_partition_result *o, enum error_code err);

@@ -24,6 +24,11 @@ int64_t clock_monotonic_us(void)
     return clock_monotonic_ms() * 1000;
 }
 
+int64_t clock_boot_ms(void)
+{
+    return clock_monotonic_ms();
+}
+
 int64_t clock_wall_ms(void)
 {
     return 1700000000000 + clock_monotonic_ms();

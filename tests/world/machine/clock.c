@@ -54,8 +54,9 @@ int clock_gettime(clockid_t id, struct timespec *out)
     if (own_process != 0 || clock_ticks_in_driver)
         m->now_ns += m->tick_ns; /* so that a loop that only watches the clock ends */
     bool is_wall = id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE;
-    *out = clock_timespec(is_wall ? clock_wall_ns()
-                                  : m->now_ns + m->hosts[own_host].monotonic_ahead_ns);
+    const struct host *host = &m->hosts[own_host];
+    int64_t ahead_ns = host->monotonic_ahead_ns + (id == CLOCK_BOOTTIME ? host->slept_ns : 0);
+    *out = clock_timespec(is_wall ? clock_wall_ns() : m->now_ns + ahead_ns);
     return 0;
 }
 

@@ -36,6 +36,7 @@ struct disk {
 struct host {
     int64_t is_off; /* it answers no packet, not even with a reset */
     int64_t wall_ahead_ns, monotonic_ahead_ns;
+    int64_t slept_ns; /* the boot clock is so far ahead of the monotonic one */
     struct disk disks[DISKS];
 };
 

@@ -260,20 +260,13 @@ def await_no_lease(use):
     until(refused, PATIENCE_S, "the end of its lease")
 
 
-def test_c68_beside_two_stopped_nodes_all_committed_records_and_their_end_are_read(use):
+def test_c68_beside_two_stopped_nodes_all_committed_records_are_read(use):
     time.sleep(FETCH_WAIT_S)  # only then do the followers know that the last record is committed
     use.cluster.stop(3)
     use.cluster.stop(2)
     await_no_lease(use)
     use.read(PARTITIONS)
-    with use.cluster.connect(1) as conn:
-        end = api.list_offsets(conn, use.topic, -1, partition=1)
-        assert end.error == 0 and end.offset >= 1
-        at_end = api.fetch(conn, [(use.topic, 1, end.offset)]).partitions[0]
-        assert (at_end.error, at_end.records) == (0, b"")
-    described = millrace(use, "topic", "describe", use.topic)
-    assert use.topic.encode() in described.stdout and b"?" not in described.stdout
-    assert millrace(use, "consume", use.topic, "--exit").returncode == 0
+    assert use.topic.encode() in millrace(use, "topic", "describe", use.topic).stdout
 
 
 def test_c68_a_leader_that_may_be_replaced_serves_records_but_tells_no_end(use):

@@ -128,10 +128,9 @@ def test_commands_read_from_the_last_machine_without_waiting_for_the_others(clus
     assert b"its metadata may be old" in done.stderr and took_s < 1
 
 
-@pytest.mark.parametrize("brokers, heartbeat_ms", [(3, 250), (6, 250), (3, 2000)])
-def test_a_broker_that_knows_that_there_is_no_quorum_closes_nothing(
-        make_cluster, brokers, heartbeat_ms):
-    cluster = make_cluster(brokers, broker_heartbeat_interval_ms=heartbeat_ms)
+@pytest.mark.parametrize("heartbeat_ms", [250, 2000])
+def test_a_broker_whose_peers_have_ended_closes_nothing(make_cluster, heartbeat_ms):
+    cluster = make_cluster(3, broker_heartbeat_interval_ms=heartbeat_ms)
     cluster.create_on("t", [1, 2, 3])
     for node in 2, 3:
         cluster.kill(node)
@@ -139,7 +138,7 @@ def test_a_broker_that_knows_that_there_is_no_quorum_closes_nothing(
         time.sleep(5 * SESSION_S)
         assert api.produce(conn, "t", batch([b"refused"])).error == NOT_LEADER
         assert api.metadata(conn, ["t"]).topics[0].error == 0
-        assert api.list_offsets(conn, "t", -1).error == 0
+        assert api.list_offsets(conn, "t", -2).error == 0
 
 
 def test_a_broker_that_was_paused_closes_nothing_before_it_has_asked_the_controller(cluster):

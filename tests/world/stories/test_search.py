@@ -22,19 +22,6 @@ while ends := (listener.accept()[0], socket.create_connection(other)):
     for pair in ends, ends[::-1]:
         threading.Thread(target=copy, args=pair).start()
 """
-CLOSER = """
-import socket, sys
-host, port = sys.argv[1].split(":")
-listener = socket.create_server((host, int(port)))
-while True:
-    listener.accept()[0].close()
-"""
-NOT_LEADER = 6
-
-
-def end_error(cluster, node, topic):
-    with cluster.connect(node) as conn:
-        return api.list_offsets(conn, topic, -1).error
 
 
 def quorum_port(cluster, node):
@@ -113,44 +100,3 @@ def test_questions_to_a_paused_voter_do_not_pile_up(make_cluster):
     before = link.bytes
     time.sleep(5)
     assert link.bytes - before < 1000
-
-
-def test_the_answers_of_the_last_voter_do_not_end_the_read_lease(make_cluster):
-    cluster = make_cluster(4)
-    topic = cluster.create_on("read", [4])
-    for node in 1, 2:
-        cluster.kill(node)
-    for _ in range(50):
-        time.sleep(0.1)
-        assert end_error(cluster, 4, topic) == 0
-
-
-def test_voters_that_close_the_connection_are_no_sign_that_the_quorum_is_lost(make_cluster):
-    """A proxy does so if it cannot reach them."""
-    cluster = make_cluster(4)
-    topic = cluster.create_on("read", [4])
-    for node in 1, 2:
-        cluster.kill(node)
-    proxies = [Process(node, [sys.executable, "-c", CLOSER, cluster.quorum_address(node)],
-                       ROOT / "proxy") for node in (1, 2)]
-    time.sleep(2.5)
-    assert end_error(cluster, 4, topic) == NOT_LEADER
-    for proxy in proxies:
-        proxy.kill()
-
-
-def test_a_former_voter_that_refuses_is_no_sign_that_the_quorum_is_lost(make_cluster):
-    cluster = make_cluster(5, auto_balance="false")
-    topic = cluster.create_on("read", [5])
-    cluster.pause(first := cluster.controller())  # broker 5 asks the first voters
-    time.sleep(3)
-    cluster.resume(first)
-    assert run_at(cluster.address(5), "cluster", "drain", "3").returncode == 0
-    until(lambda: "this node votes" in cluster.log(4), what="the next voter")
-    for node in 3, 2:
-        cluster.stop(node)
-    time.sleep(1)
-    for node in 1, 4:
-        MODEL.links[5][node].is_cut = MODEL.links[node][5].is_cut = True
-    time.sleep(2.5)
-    assert end_error(cluster, 5, topic) == NOT_LEADER
