@@ -234,7 +234,7 @@ static enum cluster_start start_judge(struct node *n, const struct image *img, i
         return img != NULL ? CLUSTER_STARTED : CLUSTER_NOBODY_SERVES;
     quorum_status(n->quorum, &status);
     enum cluster_start start =
-        gathering_judge(img, gathering_expected(&n->config, status.voters_count));
+        gathering_judge(img, gathering_awaited(&n->config, status.voters_count));
     if (start == CLUSTER_NOBODY_SERVES) {
         *since_ms = 0;
         return start;

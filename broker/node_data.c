@@ -11,6 +11,7 @@
 #include "broker/core/access/users/first_users.h"
 #include "broker/core/access/users/users_file.h"
 #include "broker/core/cluster/folders.h"
+#include "broker/core/cluster/gathering.h"
 #include "broker/core/cluster/wiring.h"
 #include "broker/core/config/node_settings.h"
 #include "coord/image/topic_config.h"
@@ -186,6 +187,8 @@ static void warn_overruled(const struct node *n, const struct image *img, enum c
     struct slice file = config_set_text(&n->config, name);
     struct slice cluster = image_cluster_config(img, slice_from_text(name));
     bool is_unset = slice_is_null(file);
+    if (key == CONFIG_MIN_INSYNC && gathering_minimum(img) > 1)
+        assumed = "2";
     if ((is_unset && key != CONFIG_UNCLEAN_ELECTION) ||
         slice_equal_any_case(is_unset ? slice_from_text(assumed) : file,
                              slice_is_null(cluster) ? slice_from_text(assumed) : cluster))

@@ -6,7 +6,7 @@
 #include "coord/image/demotion.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/image_resources.h"
-#include "coord/image/topic_config.h"
+#include "coord/image/min_isr.h"
 #include "coord/metadata/voters.h"
 
 #define SHOWN_MAX 20 /* most lines of one kind */
@@ -43,9 +43,12 @@ static int64_t reserve_lacks(const struct restart *r, const struct image_topic *
 }
 
 static void partition_check(struct restart *r, const struct image_topic *topic, int32_t index,
-                            int min_isr)
+                            int setting)
 {
     const struct image_partition *p = &topic->partitions[index];
+    int min_isr = setting != MIN_ISR_UNSET
+                      ? setting
+                      : min_isr_of(r->img, setting, p->replicas_count, p->adding_count);
     if (!ids_contain(p->isr, p->isr_count, r->node_id) ||
         ids_contain(p->offline, p->offline_count, r->node_id))
         return; /* no write depends on it */
@@ -87,9 +90,9 @@ static int64_t roughly(int64_t n)
 static void topics_check(struct restart *r)
 {
     FOR_EACH (topic, r->img->topics, r->img->topics_count) {
-        int min_isr = (int)topic_config_number(r->img, *topic, "min.insync.replicas", NULL);
+        int setting = min_isr_setting(r->img, *topic);
         for (int32_t i = 0; i < (*topic)->partitions_count; i++)
-            partition_check(r, *topic, i, min_isr);
+            partition_check(r, *topic, i, setting);
     }
     more_say(r, r->in_the_way, "need this broker");
     if (r->lacked_bytes > LACKED_BYTES_MAX) {

@@ -209,7 +209,7 @@ static bool is_excluded(const struct image *img, const struct image_topic *topic
     const struct image_partition *p = &topic->partitions[index];
     if (ids_contain(p->isr, p->isr_count, node_id))
         return false;
-    int min_isr = (int)topic_config_number(img, topic, "min.insync.replicas", NULL);
+    int min_isr = min_isr_setting(img, topic);
     struct isr_facts f = {img, p, topic->id, index, p->leader, min_isr};
     int32_t isr[IMAGE_REPLICAS_MAX + 1];
     memcpy(isr, p->isr, (size_t)p->isr_count * sizeof(*isr));

@@ -198,6 +198,9 @@
 /* APPEND and SUBTRACT read the entries of a list without the spaces around them. */
 #define LEVEL_TRIMMED_LISTS 6
 
+/* Without a min.insync.replicas, a partition with three replicas needs two in sync. */
+#define LEVEL_DERIVED_MINIMUM 7
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

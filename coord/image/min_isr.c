@@ -2,9 +2,20 @@
 #include "coord/image/min_isr.h"
 
 #include "coord/image/level.h"
+#include "coord/image/topic_config.h"
+
+int min_isr_setting(const struct image *img, const struct image_topic *topic)
+{
+    return topic_config_is_set(img, topic, TOPIC_MIN_ISR)
+               ? (int)topic_config_number(img, topic, TOPIC_MIN_ISR, NULL)
+               : MIN_ISR_UNSET;
+}
 
 int min_isr_of(const struct image *img, int64_t setting, int replicas_count, int adding_count)
 {
-    int counted = replicas_count - (level_of(img) >= LEVEL_RESTING_MINIMUM ? adding_count : 0);
+    int level = level_of(img);
+    int counted = replicas_count - (level >= LEVEL_RESTING_MINIMUM ? adding_count : 0);
+    if (setting == MIN_ISR_UNSET)
+        setting = level >= LEVEL_DERIVED_MINIMUM && counted >= 3 ? 2 : 1;
     return (int)MIN(setting, (int64_t)counted);
 }

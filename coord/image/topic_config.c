@@ -1,6 +1,8 @@
 /* Topic settings: checking values, and finding the value in force. */
 #include "coord/image/topic_config.h"
 
+#include "coord/image/min_isr.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -262,6 +264,17 @@ static void layer_set(struct topic_config_layer *layer, struct slice name, struc
     layer->value = converted(value, unit, layer->text);
 }
 
+/* The default of min.insync.replicas is shown as the topic's first partition has it. */
+static struct slice default_of(const struct image *img, const struct image_topic *topic,
+                               const struct topic_config *config)
+{
+    if (topic == NULL || topic->partitions_count == 0 || strcmp(config->name, TOPIC_MIN_ISR) != 0)
+        return slice_from_text(config->default_value);
+    const struct image_partition *p = &topic->partitions[0];
+    int needed = min_isr_of(img, MIN_ISR_UNSET, p->replicas_count, p->adding_count);
+    return needed > 1 ? SLICE("2") : SLICE("1");
+}
+
 int topic_config_layers(const struct image *img, const struct image_topic *topic,
                         const struct topic_config *config, const struct config_node *node,
                         struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX])
@@ -298,8 +311,7 @@ int topic_config_layers(const struct image *img, const struct image_topic *topic
     }
     rest = slice_from_text(config->server_names ? config->server_names : config->name);
     if (next_server_name(&rest, &name, &unit))
-        layer_set(&layers[count++], name, slice_from_text(config->default_value), 1,
-                  CONFIG_SOURCE_DEFAULT);
+        layer_set(&layers[count++], name, default_of(img, topic, config), 1, CONFIG_SOURCE_DEFAULT);
     return count;
 }
 
@@ -329,6 +341,13 @@ int64_t topic_config_number(const struct image *img, const struct image_topic *t
     int64_t number = 0;
     CHECK(parse_number(value, &number));
     return number;
+}
+
+bool topic_config_is_set(const struct image *img, const struct image_topic *topic, const char *name)
+{
+    const struct topic_config *config = topic_config_find(slice_from_text(name));
+    struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX];
+    return in_force(img, topic, config, NULL, layers)->source != CONFIG_SOURCE_DEFAULT;
 }
 
 bool topic_config_list_has(const struct image *img, const struct image_topic *topic,

@@ -51,6 +51,7 @@ struct topic_config {
 extern const struct topic_config topic_configs[]; /* sorted by name */
 extern const int topic_configs_count;
 
+#define TOPIC_MIN_ISR       "min.insync.replicas"
 #define TOPIC_DELETE_ENABLE "delete.topic.enable"
 /* Every node runs the elections by itself, and all must get the same result. So a value in a node's
  * file or for one broker does not count for this setting. */
@@ -109,6 +110,9 @@ int topic_config_layers(const struct image *img, const struct image_topic *topic
 /* The value in force, as a number or a boolean (0, 1). The setting must exist. */
 int64_t topic_config_number(const struct image *img, const struct image_topic *topic,
                             const char *name, const struct config_node *node);
+/* True when the topic or the cluster gives the setting a value. */
+bool topic_config_is_set(const struct image *img, const struct image_topic *topic,
+                         const char *name);
 /* True when a list setting such as cleanup.policy has this word. */
 bool topic_config_list_has(const struct image *img, const struct image_topic *topic,
                            const char *name, const char *word, const struct config_node *node);

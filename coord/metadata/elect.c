@@ -94,7 +94,7 @@ void election_init(struct election *e, const struct image *img, const struct ima
                    int32_t partition)
 {
     const struct image_partition *p = &topic->partitions[partition];
-    int64_t min_isr = topic_config_number(img, topic, "min.insync.replicas", NULL);
+    int min_isr = min_isr_setting(img, topic);
     int level = level_of(img);
     *e = (struct election){.img = img,
                            .p = p,
@@ -102,7 +102,7 @@ void election_init(struct election *e, const struct image *img, const struct ima
                            .topic_id = topic->id,
                            .index = partition,
                            .by_logs = level >= LEVEL_LOGS_COMPARED,
-                           .wanted_isr = (int)min_isr,
+                           .wanted_isr = min_isr,
                            .min_isr = min_isr_of(img, min_isr, p->replicas_count, p->adding_count),
                            .leader = p->leader,
                            .successor = p->successor};

@@ -36,7 +36,7 @@ struct election {
     struct uuid topic_id;
     int32_t index;
     bool by_logs;   /* the cluster has LEVEL_LOGS_COMPARED */
-    int wanted_isr; /* min.insync.replicas */
+    int wanted_isr; /* min_isr_setting() */
     int min_isr;    /* what a commit needs of them now (../image/min_isr.h) */
     bool unclean_allowed;
     int32_t leader;

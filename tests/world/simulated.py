@@ -140,7 +140,8 @@ class Simulated(Cluster):
             for made in folder, *(model.disk_folder(node, disk) for disk in range(model.DISKS)):
                 made.mkdir(parents=True, exist_ok=True)
             (folder / "server.properties").write_text(
-                "".join(f"{key}={value}\n" for key, value in self.settings_of(node).items()))
+                "".join(f"{key}={value}\n" for key, value in self.settings_of(node).items()
+                        if value is not None))
             self.paused.discard(node)
             self.processes[node] = Process(
                 node, [self.binary, "server", folder / "server.properties"], folder / "log",

@@ -86,17 +86,14 @@ struct queue_stats {
 static void topic_count(struct queue_stats *n, const struct image *img,
                         const struct image_topic *topic)
 {
-    int64_t min_isr = 0;
     FOR_EACH (p, topic->partitions, topic->partitions_count) {
         enum health h = health_of(p);
         n->total++;
         n->of[h]++;
         n->of[HEALTH_MOVING] += h != HEALTH_MOVING && health_is_moving(p);
-        if (h == HEALTH_BEHIND && min_isr == 0)
-            min_isr = topic_config_number(img, topic, "min.insync.replicas", NULL);
         n->unwritable +=
-            h == HEALTH_BEHIND &&
-            p->isr_count < min_isr_of(img, min_isr, p->replicas_count, p->adding_count);
+            h == HEALTH_BEHIND && p->isr_count < min_isr_of(img, min_isr_setting(img, topic),
+                                                            p->replicas_count, p->adding_count);
         if (h == HEALTH_OFFLINE && n->example.size == 0) {
             int32_t index = (int32_t)(p - topic->partitions);
             buffer_printf(&n->example, SLICE_FMT "-%d: ", SLICE_ARG(topic->name), index);

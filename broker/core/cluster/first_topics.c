@@ -26,8 +26,9 @@ static bool list_find(const struct config *c, struct slice name, struct first_to
     return false;
 }
 
-static void command_complete(const struct config *c, const struct first_topic *topic,
-                             struct create_topic *command, struct image_config *policy)
+static void command_complete(const struct config *c, int brokers_count,
+                             const struct first_topic *topic, struct create_topic *command,
+                             struct image_config *policy)
 {
     if (command->partitions == -1 && command->replication_factor == -1 &&
         command->configs_count == 0 && !slice_is_null(topic->policy)) {
@@ -40,18 +41,18 @@ static void command_complete(const struct config *c, const struct first_topic *t
                                   ? topic->partitions
                                   : (int32_t)config_number(c, CONFIG_NUM_PARTITIONS);
     if (command->replication_factor == -1)
-        command->replication_factor =
-            (int16_t)(topic->replication_factor > 0 ? topic->replication_factor
-                                                    : config_number(c, CONFIG_REPLICATION_FACTOR));
+        command->replication_factor = topic->replication_factor > 0
+                                          ? topic->replication_factor
+                                          : gathering_replicas(c, brokers_count);
 }
 
-void first_topic_defaults(const struct config *c, struct create_topic *command,
+void first_topic_defaults(const struct config *c, int brokers_count, struct create_topic *command,
                           struct image_config *policy)
 {
     struct first_topic topic;
     if (!list_find(c, command->name, &topic))
         topic = (struct first_topic){command->name, -1, -1, SLICE_NULL};
-    command_complete(c, &topic, command, policy);
+    command_complete(c, brokers_count, &topic, command, policy);
 }
 
 static struct slice policy_of(const struct image_topic *t)
@@ -97,7 +98,7 @@ enum first_topic_step first_topic_decide(const struct config *c, const struct im
         return FIRST_TOPIC_NOTE;
     *command =
         (struct create_topic){.name = topic->name, .partitions = -1, .replication_factor = -1};
-    command_complete(c, topic, command, configs);
+    command_complete(c, img->brokers_count, topic, command, configs);
     return metadata_check_create_topic(img, command, reason) == ERR_NONE ? FIRST_TOPIC_CREATE
                                                                          : FIRST_TOPIC_WAIT;
 }
@@ -152,7 +153,8 @@ static bool brokers_are_there(const struct first_topics *f, const struct image *
     quorum_status(f->quorum, &status);
     FOR_EACH (b, img->brokers, img->brokers_count)
         active += image_broker_here(img, (*b)->node_id);
-    return active >= status.voters_count || (active > 0 && now_ms - f->began_ms >= GATHERING_MS);
+    return active >= gathering_awaited(f->config, status.voters_count) ||
+           (active > 0 && now_ms - f->began_ms >= GATHERING_MS);
 }
 
 void first_topics_tick(struct first_topics *f, const struct image *img, int64_t now_ms)

@@ -35,7 +35,7 @@ struct first_topic;
 /* Replaces each -1 in a command without assignments: by what the list says about its name, or else
  * by the node's default. A command that has nothing but the name gets the list's policy, too, which
  * is stored in `policy`. Pure. */
-void first_topic_defaults(const struct config *c, struct create_topic *command,
+void first_topic_defaults(const struct config *c, int brokers_count, struct create_topic *command,
                           struct image_config *policy);
 
 /* Returns true if the topic exists, and has not the shape that the list names. Pure. */

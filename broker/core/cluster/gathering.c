@@ -2,15 +2,39 @@
 #include "broker/core/cluster/gathering.h"
 
 #include "broker/core/config/first_topics.h"
+#include "coord/image/min_isr.h"
+
+int16_t gathering_unset_replicas(int brokers_count)
+{
+    return (int16_t)MAX(1, MIN(brokers_count, GATHERING_REPLICAS));
+}
+
+int16_t gathering_replicas(const struct config *c, int brokers_count)
+{
+    if (c->is_set[CONFIG_REPLICATION_FACTOR])
+        return (int16_t)config_number(c, CONFIG_REPLICATION_FACTOR);
+    return gathering_unset_replicas(brokers_count);
+}
+
+int gathering_minimum(const struct image *img)
+{
+    return min_isr_of(img, MIN_ISR_UNSET, gathering_unset_replicas(img->brokers_count), 0);
+}
 
 int gathering_expected(const struct config *c, int voters_count)
 {
     struct slice rest = slice_from_text(config_text(c, CONFIG_CREATE_TOPICS));
     struct first_topic topic;
-    int expected = MAX(voters_count, (int)config_number(c, CONFIG_REPLICATION_FACTOR));
+    int expected = MAX(voters_count, gathering_replicas(c, voters_count));
     while (first_topic_next(&rest, &topic) > 0)
         expected = MAX(expected, (int)topic.replication_factor);
     return expected;
+}
+
+int gathering_awaited(const struct config *c, int voters_count)
+{
+    int expected = gathering_expected(c, voters_count);
+    return c->is_controller ? expected : MAX(expected, gathering_replicas(c, GATHERING_REPLICAS));
 }
 
 enum cluster_start gathering_judge(const struct image *img, int expected)

@@ -22,8 +22,22 @@
  * with GATHERING_MS it is below the 30 s after which clients give a request up. */
 #define GATHERING_LATE_MS 20000
 
+/* Without a default.replication.factor, a topic gets a replica on each broker, up to this many. */
+#define GATHERING_REPLICAS 3
+
+/* The replicas of a new topic that names no number, in a cluster of so many brokers. */
+int16_t gathering_replicas(const struct config *c, int brokers_count);
+/* The same without the setting. */
+int16_t gathering_unset_replicas(int brokers_count);
+/* How many replicas of such a topic must be in sync, if no setting says so. */
+int gathering_minimum(const struct image *img);
+
 /* The number of brokers that the voters and the settings suggest. */
 int gathering_expected(const struct config *c, int voters_count);
+
+/* The number of brokers that a new cluster waits for, if only for GATHERING_MS. Nodes that only
+ * vote say nothing about their brokers, and the first topics should not lack replicas. */
+int gathering_awaited(const struct config *c, int voters_count);
 
 /* How far the cluster is. `img` has the registration of this process, or is NULL. */
 enum cluster_start gathering_judge(const struct image *img, int expected);

@@ -156,7 +156,7 @@ static bool applies(const struct replica_throttle *t, enum limit_kind kind, cons
                                             "follower.replication.throttled.replicas"};
     const struct image_partition *p = &topic->partitions[partition];
     if (kind == LIMIT_PAUSE) {
-        int64_t setting = topic_config_number(img, topic, "min.insync.replicas", NULL);
+        int setting = min_isr_setting(img, topic);
         return p->isr_count >= min_isr_of(img, setting, p->replicas_count, p->adding_count);
     }
     if (kind == LIMIT_MOVES)

@@ -151,7 +151,8 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
     int64_t wall_ms = topic->mirror != NULL || undeleted ? self_wall_ms(w->parts.self) : 0;
     if (topic->configs_count > 0)
         topic_partition_config(w->parts.config, img, topic, &config);
-    int32_t min_isr = config.min_insync_replicas;
+    /* This node's file may ask for more than the elections assume, but not for less. */
+    int32_t own_minimum = config.min_insync_replicas, minimum = min_isr_setting(img, topic);
     fetchers_note_topic(w->parts.fetchers, before, topic);
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         const struct image_partition *p = &topic->partitions[i];
@@ -175,7 +176,9 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
         state.undeleted.markers =
             image_missed_markers(img, topic->id, i, &state.undeleted.markers_count);
         const struct image_share *queue = queue_holds_find(&w->queue_holds, topic->id, i);
-        config.min_insync_replicas = min_isr_of(img, min_isr, p->replicas_count, p->adding_count);
+        config.min_insync_replicas =
+            MAX(min_isr_of(img, own_minimum, p->replicas_count, p->adding_count),
+                min_isr_of(img, minimum, p->replicas_count, p->adding_count));
         config.queue_holds = queue != NULL;
         config.queue_offset = queue != NULL ? queue->start_offset : 0;
         enum error_code err = replicas_apply(replicas, topic->name, topic->id, i, &state, &config);

@@ -100,14 +100,18 @@ void request_gate_pass(struct request *req)
         lease_await(req);
 }
 
-bool request_gate_awaits_brokers(const struct request *req, int replicas)
+int request_gate_brokers_expected(const struct request *req)
 {
     struct quorum_status status;
+    quorum_status(req->parts->quorum, &status);
+    return gathering_expected(req->parts->config, status.voters_count);
+}
+
+bool request_gate_awaits_brokers(const struct request *req, int replicas)
+{
     int64_t started_ms = atomic_load(&req->parts->self->started_ms);
     if (req->image == NULL ||
         (started_ms != 0 && clock_monotonic_ms() - started_ms >= GATHERING_LATE_MS))
         return false;
-    quorum_status(req->parts->quorum, &status);
-    return gathering_lacks(req->image, gathering_expected(req->parts->config, status.voters_count),
-                           replicas);
+    return gathering_lacks(req->image, request_gate_brokers_expected(req), replicas);
 }

@@ -20,3 +20,5 @@ void request_gate_pass(struct request *req) ON(NET);
 /* For a handler that creates a topic. Returns true if the cluster has only just started, and lacks
  * a broker for so many replicas that is likely to come. */
 bool request_gate_awaits_brokers(const struct request *req, int replicas);
+/* See gathering_expected(). */
+int request_gate_brokers_expected(const struct request *req);

@@ -2,6 +2,7 @@
  * metrics. */
 #include <stdio.h>
 
+#include "broker/core/cluster/gathering.h"
 #include "broker/core/config/broker_layers.h"
 #include "broker/core/config/config_foreign.h"
 #include "broker/core/config/first_topics.h"
@@ -116,11 +117,21 @@ static void resource_fill(struct request *req, const struct describe_configs_res
 
 /* --- A broker's settings --- */
 
+/* Two defaults follow the size of the cluster. */
+static struct slice initial_of(struct request *req, struct slice name, struct slice initial)
+{
+    if (req->image != NULL && slice_equals_text(name, config_name(CONFIG_MIN_INSYNC)))
+        return arena_printf(&req->arena, "%d", gathering_minimum(req->image));
+    if (req->image != NULL && slice_equals_text(name, config_name(CONFIG_REPLICATION_FACTOR)))
+        return arena_printf(&req->arena, "%d", gathering_unset_replicas(req->image->brokers_count));
+    return initial;
+}
+
 static int layers_of_broker(struct request *req, struct slice name, struct slice initial,
                             struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX])
 {
     return broker_layers(&req->node->config, config_is_only_stored(name) ? NULL : req->image, name,
-                         initial, layers);
+                         initial_of(req, name, initial), layers);
 }
 
 /* The value is the one in force, in the unit of `name`. Kafka leaves log.retention.ms null while

@@ -4,6 +4,7 @@
  * While the group lacks internal topics, each heartbeat tries to create them, with the rights and
  * the quota of its client. What goes wrong is added to the status that the client logs.
  */
+#include "broker/core/cluster/gathering.h"
 #include "broker/core/coordinators/groups_streams.h"
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/config_change.h"
@@ -94,8 +95,7 @@ static void create(struct request *req, struct submissions *all, int32_t i)
                              .partitions = info->partitions,
                              .replication_factor = info->replication_factor};
     if (c.replication_factor == 0 || c.replication_factor == -1)
-        c.replication_factor =
-            (int16_t)config_number(req->parts->config, CONFIG_REPLICATION_FACTOR);
+        c.replication_factor = gathering_replicas(req->parts->config, req->image->brokers_count);
     c.configs = arena_need(&req->arena, sizeof(*c.configs) * (size_t)info->topic_configs_count);
     FOR_EACH (config, info->topic_configs, info->topic_configs_count)
         c.configs[c.configs_count++] =

@@ -109,7 +109,8 @@ static void command_fill(struct request *req, const struct create_topics_topic *
         c->configs[i] =
             (struct image_config){in->configs[i].name, config_value_trim(in->configs[i].value)};
     if (c->assignments_count == 0)
-        first_topic_defaults(&req->node->config, c, arena_need(&req->arena, sizeof(*c->configs)));
+        first_topic_defaults(&req->node->config, req->image != NULL ? req->image->brokers_count : 0,
+                             c, arena_need(&req->arena, sizeof(*c->configs)));
     if (offsets_topic_is_meant(req->image, c->name))
         offsets_topic_prepare(c, &req->arena);
 }
@@ -175,7 +176,7 @@ static bool awaits_brokers(const struct request *req, const struct create_topics
     FOR_EACH (t, in->topics, in->topics_count) {
         struct create_topic c = {.name = t->name, .replication_factor = t->replication_factor};
         struct image_config policy;
-        first_topic_defaults(&req->node->config, &c, &policy);
+        first_topic_defaults(&req->node->config, request_gate_brokers_expected(req), &c, &policy);
         int replicas =
             t->assignments_count > 0 ? t->assignments[0].broker_ids_count : c.replication_factor;
         if (request_gate_awaits_brokers(req, replicas))

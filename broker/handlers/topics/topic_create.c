@@ -9,10 +9,10 @@
 #include "proto/base/rng.h"
 
 static struct create_topic command_of(const struct request *req, struct slice name,
-                                      struct image_config *policy)
+                                      int brokers_count, struct image_config *policy)
 {
     struct create_topic c = {.name = name, .partitions = -1, .replication_factor = -1};
-    first_topic_defaults(req->parts->config, &c, policy);
+    first_topic_defaults(req->parts->config, brokers_count, &c, policy);
     return c;
 }
 
@@ -20,15 +20,16 @@ bool topic_create_is_coming(const struct request *req, struct slice name, bool c
 {
     struct image_config policy;
     return first_topic_is_coming(req->parts->config, req->image, name) ||
-           (created &&
-            request_gate_awaits_brokers(req, command_of(req, name, &policy).replication_factor));
+           (created && request_gate_awaits_brokers(
+                           req, command_of(req, name, request_gate_brokers_expected(req), &policy)
+                                    .replication_factor));
 }
 
 void topic_create_default(struct request *req, struct submissions *all, const struct slice *name,
                           request_submitted *done)
 {
     struct image_config policy;
-    struct create_topic c = command_of(req, *name, &policy);
+    struct create_topic c = command_of(req, *name, req->image->brokers_count, &policy);
     c.topic_id = rng_system_uuid();
     if (offsets_topic_is_meant(req->image, *name)) {
         c.partitions = OFFSETS_TOPIC_PARTITIONS;

@@ -1,4 +1,5 @@
 /* Finds the source's topics, and creates them here with the same ids. */
+#include "broker/core/cluster/gathering.h"
 #include "broker/features/mirror/metadata/copy.h"
 #include "broker/features/mirror/metadata/ledger.h"
 #include "broker/features/mirror/task/choice.h"
@@ -47,7 +48,7 @@ bool topics_choose(const struct mirror_task *task, struct slice name)
 int16_t topics_replicas(const struct mirror_task *task, const struct metadata_topic_result *source)
 {
     struct slice given = mirror_setting(task->mirror, MIRROR_REPLICAS);
-    int64_t usual = config_number(task->parts->config, CONFIG_REPLICATION_FACTOR), count = 0;
+    int64_t usual = gathering_replicas(task->parts->config, task->img->brokers_count), count = 0;
     FOR_EACH (digit, given.data, given.size)
         count = count * 10 + (*digit - '0');
     if (count > 0)

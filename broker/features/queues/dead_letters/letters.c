@@ -349,7 +349,7 @@ static void letters_run(struct letters *l, const struct image *img) ON(NET)
         buffer_append_slice(&l->topic, source->name);
     letters_target_find(parts->config, img, &l->source, &t);
     if (t.way == LETTERS_CREATE) {
-        letters_topic_create(parts->config, t.topic, rng_system_uuid(), &command);
+        letters_topic_create(parts->config, img, t.topic, rng_system_uuid(), &command);
         submit(l->office, &command, topic_created);
     }
     if (t.way == LETTERS_SEND)

@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "broker/core/cluster/gathering.h"
 #include "broker/core/config/share_settings.h"
 #include "broker/core/config/topic_settings.h"
 #include "broker/core/requests/config_letters.h"
@@ -12,24 +13,24 @@
 #define PREFIX "errors.deadletterqueue.topic.name.prefix"
 #define ENABLE "errors.deadletterqueue.group.enable"
 
-static struct create_topic creation(const struct config *c, struct slice topic, struct uuid id,
+static struct create_topic creation(const struct config *c, const struct image *img,
+                                    struct slice topic, struct uuid id,
                                     struct image_config *setting)
 {
     *setting = (struct image_config){SLICE(ENABLE), SLICE("true")};
     return (struct create_topic){.name = topic,
                                  .topic_id = id,
                                  .partitions = (int32_t)config_number(c, CONFIG_NUM_PARTITIONS),
-                                 .replication_factor =
-                                     (int16_t)config_number(c, CONFIG_REPLICATION_FACTOR),
+                                 .replication_factor = gathering_replicas(c, img->brokers_count),
                                  .configs = setting,
                                  .configs_count = 1};
 }
 
-void letters_topic_create(const struct config *c, struct slice topic, struct uuid id,
-                          struct buffer *command)
+void letters_topic_create(const struct config *c, const struct image *img, struct slice topic,
+                          struct uuid id, struct buffer *command)
 {
     struct image_config setting;
-    struct create_topic create = creation(c, topic, id, &setting);
+    struct create_topic create = creation(c, img, topic, id, &setting);
     command_encode_create_topic(command, &create);
 }
 
@@ -41,7 +42,7 @@ static void missing(const struct config *c, const struct image *img, bool create
                     struct letters_target *out)
 {
     struct image_config setting;
-    struct create_topic command = creation(c, out->topic, (struct uuid){{1}}, &setting);
+    struct create_topic command = creation(c, img, out->topic, (struct uuid){{1}}, &setting);
     char refusal[200] = "";
     if (!create) {
         WAIT(out, "does not exist. Create it with %s=true", ENABLE);

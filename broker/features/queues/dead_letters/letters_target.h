@@ -29,5 +29,5 @@ struct letters_target {
 void letters_target_find(const struct config *c, const struct image *img,
                          const struct state_key *source, struct letters_target *out);
 /* Encodes the command for LETTERS_CREATE. `id` is random. */
-void letters_topic_create(const struct config *c, struct slice topic, struct uuid id,
-                          struct buffer *command);
+void letters_topic_create(const struct config *c, const struct image *img, struct slice topic,
+                          struct uuid id, struct buffer *command);
