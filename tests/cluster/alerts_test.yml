@@ -359,6 +359,22 @@ tests:
             value: 1
   - interval: 1m
     input_series:
+      - series: up{job="kafka/shop",instance="a"}
+        values: 1 0x10
+      - series: millrace_scrape_series{job="kafka/shop",instance="a"}
+        values: 500 stale
+      - series: up{job="another program",instance="a"}
+        values: 1 0x10
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 7m
+        exp_samples:
+          - labels: >-
+              ALERTS{alertname="MillraceTargetDown", alertstate="firing", job="kafka/shop",
+              severity="warning", instance="a"}
+            value: 1
+  - interval: 1m
+    input_series:
       - series: >-
           up{job="millrace",instance="a"}
         values: 1 0x10

@@ -242,7 +242,9 @@ groups:
           description: Its records do not arrive here. millrace mirror status names the topics.
 
       - alert: MillraceTargetDown
-        expr: up{job=~"millrace.*"} == 0
+        expr: >-
+          up == 0 and on (job, instance)
+          (up{job=~"(.*[/-])?millrace.*"} or last_over_time(millrace_scrape_series[7d]))
         for: 5m
         labels: {severity: warning}
         annotations:
