@@ -8,7 +8,8 @@
 #   clients on this machine             127.0.0.1:9092, 9093, 9094, …
 #   clients in containers               broker-1:19092, broker-2:19092, …
 #   the console and metrics             http://127.0.0.1:9644, 9652 or 9653
-#   the password of admin     docker compose exec broker-1 cat /etc/millrace/secrets/admin.password
+#   the password of admin   docker compose exec broker-1 cat /etc/millrace/secrets/admin.password
+#   of the user metrics     docker compose exec broker-1 cat /etc/millrace/secrets/metrics.password
 #
 # Set a variable for one `up`, and it is remembered. If `up` fails: docker compose logs secrets
 #

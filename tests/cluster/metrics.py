@@ -1,7 +1,11 @@
 """Reads a broker's metrics from its HTTP port, as Prometheus does."""
+import base64
 import re
 import urllib.request
 
+from millrace_cluster import METRICS_PASSWORD
+
+LOGIN = {"Authorization": b"Basic " + base64.b64encode(f"metrics:{METRICS_PASSWORD}".encode())}
 VALUE = re.compile(r"^(\w+)(?:\{(.*)\})? ([-+.\w]+)$", re.M)
 LABEL = re.compile(r'(\w+)="((?:[^"\\]|\\.)*)"')
 
@@ -12,7 +16,8 @@ def url(cluster, node, path="/metrics"):
 
 def scrape(cluster, node, query="", path="/metrics"):
     """(name, labels) -> value"""
-    with urllib.request.urlopen(url(cluster, node, path + query), timeout=10) as answer:
+    request = urllib.request.Request(url(cluster, node, path + query), headers=LOGIN)
+    with urllib.request.urlopen(request, timeout=10) as answer:
         text = answer.read().decode()
     for line in text.splitlines():
         assert line.startswith("#") or VALUE.fullmatch(line), line

@@ -9,7 +9,8 @@ import recovery
 from composed import READY, Cluster, Load, blocks, expect
 from engine import ROOT, base_image, check_image, download, mirror, say, until
 from relay import listen_in, relayed_mirror
-from stories import CONSOLES, expect_brokers, expect_consoles, plain_up_changes_nothing
+from stories import (CONSOLES, expect_brokers, expect_consoles, expect_metrics,
+                     plain_up_changes_nothing)
 
 BUILD_TYPE = "None"  # optimizing takes most of the time
 OPEN = "MILLRACE_SECURITY=off "
@@ -153,6 +154,7 @@ def kill_and_add(cluster, is_open, line_for):
     expect("the README has no further line", list(lines), [])
     recovery.expect_numbers(cluster, "after the README's lines")
     expect_consoles(cluster)
+    expect_metrics(cluster, "numbers")
 
 
 # ---- stories ------------------------------------------------------------------------------------
@@ -167,6 +169,7 @@ def readme(cluster):
     cluster.shell("MILLRACE_SECURITY=on docker compose up -d")
     cluster.become_admin()
     expect_consoles(cluster)
+    expect_metrics(cluster, "numbers")
     recovery.expect_numbers(cluster, "after an open cluster was closed")
 
 

@@ -39,6 +39,19 @@ def expect_consoles(cluster, dead=None):
         for n, port in CONSOLES.items() if n != dead}, {401 if cluster.login else 200})
 
 
+def expect_metrics(cluster, topic):
+    """The password comes from the command at the top of docker-compose.yml."""
+    curl = f"curl -sS --noproxy '*' http://127.0.0.1:{CONSOLES[3]}/metrics/cluster"
+    expect("the metrics name a topic to a stranger only in an open cluster",
+           topic in cluster.shell(curl), not cluster.login)
+    if cluster.login:
+        line = re.search(r"docker compose exec \S+ cat \S+metrics.password",
+                         (cluster.dir / "docker-compose.yml").read_text())[0]
+        password = cluster.shell(line.replace("exec", "exec -T")).strip()
+        expect("they name it after a login",
+               topic in cluster.shell(f"{curl} -u metrics:{password}"), True)
+
+
 def expect_registries(cluster):
     """A container registers at the added broker. The host reads at each published port."""
     scheme, curl = "http", "curl -sS --noproxy '*' --fail --retry 8 --retry-all-errors"
@@ -188,6 +201,7 @@ def upgrade(cluster, variables=""):
         cluster.shell("docker compose start")  # it must not bring the old choices back
         plain_up_changes_nothing(cluster)
         expect_consoles(cluster)
+        expect_metrics(cluster, "load")
         add(cluster, load, 5)
 
 

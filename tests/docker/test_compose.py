@@ -116,6 +116,17 @@ class Compose(unittest.TestCase):
         shutil.rmtree(volumes / "clients")  # as with the docker-compose.yml of a release
         self.assertTrue(self.is_closed(volumes))
 
+    def test_the_metrics_have_one_lasting_password_while_the_cluster_is_closed(self):
+        volumes = self.new_volumes()
+
+        def passwords(security):
+            self.set_up(volumes, MILLRACE_SECURITY=security)
+            return [file.read_text() for file in volumes.glob("secrets/node-*/metrics.password")]
+
+        first = passwords("")
+        self.assertEqual((first, len(first[0])), ([first[0]] * 9, 33))
+        self.assertEqual([passwords(how) for how in ("", "off", "on")], [first, [], first])
+
     def test_each_has_its_own_number_volume_port_and_a_health_check(self):
         nodes = self.nine.values()
         for values in ([n["environment"]["KAFKA_NODE_ID"] for n in nodes],

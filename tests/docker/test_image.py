@@ -336,6 +336,16 @@ class Image(unittest.TestCase):
             container.await_line("ended")
             self.assertIn("at /bitnami/kafka/config/server.properties\nrefused", container.log()[0])
 
+    def test_the_password_of_the_metrics_is_the_generated_one_unless_one_is_set(self):
+        script = """mkdir /etc/millrace/secrets; echo made >/etc/millrace/secrets/metrics.password
+            for more in A=a KAFKA_METRICS_PASSWORD=own; do
+                env $more docker-entrypoint configure
+                grep metrics.password /run/millrace/server.properties
+            done"""
+        with Container(["sh", "-ec", script], user="0:0") as container:
+            container.process.wait(WAIT_S)
+            self.assertEqual(container.log(), ["metrics.password=made\nmetrics.password=own\n", ""])
+
     def test_backup_and_restore_find_the_settings_of_the_node(self):
         script = """docker-entrypoint &
             echo $! >/tmp/pid; wait

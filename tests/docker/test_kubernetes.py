@@ -100,6 +100,11 @@ class Manifests(unittest.TestCase):
             docker-entrypoint cluster status -
             millrace consume t --exit -F /admin.properties -b millrace-0.kafka.example:9094""")
         self.assertTrue(done.stdout.endswith("\nhello\n"), done.stdout + done.stderr)
+        curl = "curl", "-sk", "--noproxy", "*", "https://localhost:9644/metrics/cluster"
+        login = ":".join(base64.b64decode(self.secret["data"][f"metrics.{part}"]).decode()
+                         for part in ("user", "password"))
+        self.assertEqual(['topic="t"' in first.run(*curl, *more).stdout
+                          for more in ([], ["-u", login])], [False, True])
 
 
 if __name__ == "__main__":

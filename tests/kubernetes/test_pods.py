@@ -87,7 +87,7 @@ def test_install_gives_three_secured_nodes(r):
                             env={**os.environ, "MILLRACE_PASSWORD": password})
     assert r.millrace("cluster", "sql", "SELECT rack FROM brokers").count(ZONE) == 3
     assert r.shell(1, "ls /etc/millrace/secrets").split() == \
-        ["authority.pem", "first-users", "node-2.pem"]
+        ["authority.pem", "first-users", "metrics.password", "node-2.pem"]
     assert TOPIC in r.shell(0, "ls /var/lib/millrace-2")
     assert re.search(f"follow the limits.*={256 << 20}", r.log(0))
 
@@ -98,8 +98,16 @@ def test_install_gives_three_secured_nodes(r):
                          f"https://{r.name}-registry.{r.namespace}.svc:8081/schemas/types")
     (scrape,) = r.get("podmonitor", r.name)["spec"]["podMetricsEndpoints"]
     name, address = scrape["tlsConfig"]["serverName"], r.pods()[0]["status"]["podIP"]
-    assert "kafka_server_" in run(*curl, "--resolve", f"{name}:9644:{address}",
-                                  f"https://{name}:9644/metrics")
+    curl += "--resolve", f"{name}:9644:{address}", f"https://{name}:9644/metrics"
+
+    def login():
+        selectors = scrape["basicAuth"]["username"], scrape["basicAuth"]["password"]
+        return ":".join(r.secret(one["name"])[one["key"]] for one in selectors)
+
+    assert "401" in attempt(*curl).stderr
+    assert "kafka_server_" in run(*curl, "-u", login())
+    r.change()
+    assert "kafka_server_" in run(*curl, "-u", login()), "an upgrade keeps the password"
 
 
 def test_a_changed_setting_reaches_all_nodes(r):

@@ -8,7 +8,7 @@ import pytest
 from certificates import Authority
 from cluster_fixtures import clusters
 from messages import ask
-from millrace_cluster import Cluster
+from millrace_cluster import METRICS_PASSWORD, Cluster
 from raw import sasl
 from raw.wire import Connection
 from tokens import Issuer
@@ -62,6 +62,7 @@ class Guarded:
             "sasl.enabled.mechanisms": ",".join(sasl.MECHANISMS),
             "connection.failed.authentication.delay.ms": 0,
             "delegation.token.secret.key": TOKEN_SECRET, "authorizer.class.name": AUTHORIZER,
+            "metrics.password": METRICS_PASSWORD,
             "super.users": "User:admin", **self.issuer.settings(), **cluster.settings}
         cluster.up(1)
         with self.connect("CONTROLLER") as admin:

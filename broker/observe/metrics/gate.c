@@ -14,21 +14,43 @@
 #define UNAUTHORIZED 401
 
 struct gate {
+    bool has_password;                    /* without one, nobody gets in */
     uint8_t digest[SHA256_DIGEST_LENGTH]; /* of user:password */
     struct login_failures *failures;
 };
+
+static bool needs_login(const struct config *config, const struct listener_address *l)
+{
+    if (l->security_protocol == SECURITY_SSL)
+        return strcasecmp(config_listener_text(config, l->name, CONFIG_SSL_CLIENT_AUTH),
+                          "required") == 0;
+    return l->security_protocol != SECURITY_PLAINTEXT;
+}
+
+/* A node that only votes cannot know what the brokers ask of their clients. */
+static bool is_secured(const struct config *config)
+{
+    FOR_EACH (l, config->listeners, config->listeners_count)
+        if (needs_login(config, l))
+            return true;
+    return config_text(config, CONFIG_AUTHORIZER) != NULL ||
+           (!config->is_broker && config->controller.security_protocol != SECURITY_PLAINTEXT);
+}
 
 struct gate *gate_new(const struct config *config)
 {
     const char *password = config_text(config, CONFIG_METRICS_PASSWORD);
     struct buffer both = {0};
-    if (password == NULL)
+    if (password == NULL && !is_secured(config))
         return NULL;
     struct gate *g = mem_zalloc(sizeof(*g));
+    g->failures = login_failures_new();
+    g->has_password = password != NULL;
+    if (password == NULL)
+        return g;
     buffer_printf(&both, "%s:%s", config_text(config, CONFIG_METRICS_USER), password);
     SHA256(both.data, both.size, g->digest);
     buffer_deinit(&both);
-    g->failures = login_failures_new();
     return g;
 }
 
@@ -43,7 +65,7 @@ static bool is_right(const struct gate *g, const char *given)
 {
     uint8_t digest[SHA256_DIGEST_LENGTH];
     struct buffer both = {0};
-    bool right = strncasecmp(given, SCHEME, strlen(SCHEME)) == 0 &&
+    bool right = g->has_password && strncasecmp(given, SCHEME, strlen(SCHEME)) == 0 &&
                  base64_decode(slice_from_text(given + strlen(SCHEME)), &both) &&
                  SHA256(both.data, both.size, digest) != NULL &&
                  CRYPTO_memcmp(digest, g->digest, sizeof(digest)) == 0;
@@ -73,6 +95,10 @@ bool gate_refuses(struct gate *g, struct answer *a)
     if (given != NULL)
         failure_log(g, a);
     answer_header(a, "WWW-Authenticate", SCHEME "realm=\"metrics\"");
-    answer_text(a, UNAUTHORIZED, "Log in with metrics.user and metrics.password.\n");
+    answer_text(
+        a, UNAUTHORIZED,
+        g->has_password
+            ? "Log in with metrics.user and metrics.password.\n"
+            : "This node is secured, so its metrics need a login. Set metrics.password on it.\n");
     return true;
 }

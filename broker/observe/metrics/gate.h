@@ -7,7 +7,7 @@
 
 struct gate;
 
-/* Returns NULL if no password is set. The other functions allow NULL. */
+/* Returns NULL for an open node without that password. The other functions allow NULL. */
 struct gate *gate_new(const struct config *config);
 void gate_free(struct gate *g);
 /* Ends the answer with 401 and returns true, unless the request has the right password. */

@@ -10,7 +10,7 @@ import pytest
 from console_api import Api, example
 from messages import ask
 from metrics import scrape, value
-from millrace_cluster import until
+from millrace_cluster import METRICS_PASSWORD, until
 from raw.wire import Connection
 from tokens import Issuer, openssl
 
@@ -34,7 +34,7 @@ def _closed(make_shared, issuer):
     cluster = make_shared(0, **issuer.settings(), **{
         "sasl.enabled.mechanisms": "SCRAM-SHA-512,OAUTHBEARER",
         "super.users": "User:admin;User:CN=admin",
-        "create.users": FIRST_USER})
+        "create.users": FIRST_USER, "metrics.password": METRICS_PASSWORD})
     cluster.up(3, secure=True)
     admin = Api(cluster, login=ADMIN)
     admin.do("POST", "topics", {"name": "example", "partitions": 3})

@@ -8,7 +8,7 @@ import pytest
 from certificates import Authority, openssl
 from commands import BINARY, run_program
 from metrics import scrape, value
-from millrace_cluster import SLOWER, ScriptFailed, until
+from millrace_cluster import METRICS_PASSWORD, SLOWER, ScriptFailed, until
 from raw import api
 from raw.wire import Closed, Connection
 
@@ -39,7 +39,7 @@ class Node:
             "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "SSL:SSL,CONTROLLER:SSL",
             "KAFKA_SSL_CLIENT_AUTH": "required", "KAFKA_SSL_KEYSTORE_LOCATION": str(self.own),
             "KAFKA_SSL_TRUSTSTORE_LOCATION": str(self.root.file),
-            "KAFKA_SSL_CRL_LOCATION": str(self.lists)}
+            "KAFKA_SSL_CRL_LOCATION": str(self.lists), "KAFKA_METRICS_PASSWORD": METRICS_PASSWORD}
         cluster.start(1, env=self.env)
 
     def context(self, certificate):

@@ -13,7 +13,7 @@ from confluent_kafka import Producer
 from guarded import set_password
 from load import Load, check_history, read_all
 from metrics import scrape, value
-from millrace_cluster import until
+from millrace_cluster import METRICS_PASSWORD, until
 from raw import api, wire
 from raw.sasl import AUTHENTICATE, HANDSHAKE, authenticate, handshake, log_in
 from raw.wire import Closed, Connection, Writer
@@ -163,7 +163,7 @@ def _node(make_shared):
         "KAFKA_LISTENERS": f"PLAINTEXT://{cluster.address(1)},IN://{address},SHORT://{short},"
                            f"CONTROLLER://127.0.0.1:{cluster.port + 1000}",
         "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP": "IN:SASL_PLAINTEXT,SHORT:SASL_PLAINTEXT",
-        "KAFKA_CONNECTION_LOGIN_TIMEOUT_MS": "3000",
+        "KAFKA_CONNECTION_LOGIN_TIMEOUT_MS": "3000", "KAFKA_METRICS_PASSWORD": METRICS_PASSWORD,
         "KAFKA_SASL_ENABLED_MECHANISMS": "PLAIN,SCRAM-SHA-512",
         "KAFKA_LISTENER_NAME_IN_PLAIN_SASL_JAAS_CONFIG": USERS,
         "KAFKA_LISTENER_NAME_SHORT_PLAIN_SASL_JAAS_CONFIG": USERS,

@@ -8,7 +8,7 @@ import pytest
 from certificates import Authority, to_pkcs12
 from load import Load, check_history, read_all, read_messages
 from metrics import scrape, value
-from millrace_cluster import until
+from millrace_cluster import METRICS_PASSWORD, until
 from raw import api
 from raw.wire import Closed, Connection
 
@@ -39,6 +39,7 @@ class Secured:
             self.cluster.start(node, env={
                 "KAFKA_LISTENERS": f"PLAINTEXT://127.0.0.1:{port},SSL://127.0.0.1:"
                                    f"{self.tls_port(node)},CONTROLLER://127.0.0.1:{port + 1000}",
+                "KAFKA_METRICS_PASSWORD": METRICS_PASSWORD,
                 "KAFKA_SSL_KEYSTORE_LOCATION": str(self.server),
                 "KAFKA_SSL_TRUSTSTORE_LOCATION": str(self.authority.file), **self.env})
 

@@ -7,6 +7,7 @@ import ssl
 import pytest
 
 from certificates import Authority
+from guarded import AUTHORIZER
 from millrace_cluster import ScriptFailed, until
 
 PASSWORD = "sixteen-letters!"
@@ -48,6 +49,26 @@ def test_the_metrics_ask_for_the_password_and_the_probes_do_not(make_cluster):
             "", "metrics:wrong", f"other:{PASSWORD}", f"metrics:{PASSWORD}")] == [401] * 3 + [200]
     assert status(port, "/livez") == 200
     assert "could not log in" in cluster.log(1) and PASSWORD not in cluster.log(1)
+
+
+@pytest.mark.parametrize("protocol, settings", [
+    ("SASL_PLAINTEXT", {"sasl.enabled.mechanisms": "SCRAM-SHA-512"}),
+    ("SSL", {"ssl.client.auth": "required"}),
+    ("PLAINTEXT", {"authorizer.class.name": AUTHORIZER})], ids=["logins", "certificates", "acls"])
+def test_a_secured_node_without_that_password_shows_no_metrics(make_cluster, tmp_path, protocol,
+                                                               settings):
+    cluster, authority = make_cluster(0), Authority(tmp_path / "authority")
+    port = cluster.port + 500
+    cluster.settings |= settings | {
+        "listeners": f"PLAINTEXT://{cluster.address(1)},APPS://127.0.0.1:{cluster.port + 10},"
+                     f"CONTROLLER://127.0.0.1:{cluster.port + 1000}",
+        "listener.security.protocol.map": f"APPS:{protocol}",
+        "ssl.keystore.location": authority.sign("server"),
+        "ssl.truststore.location": authority.file}
+    cluster.up(1)
+    for path in PAGES:
+        assert [status(port, path, login) for login in ("", ":", "metrics:")] == [401] * 3
+    until(lambda: status(port, "/readyz") == status(port, "/livez") == 200)
 
 
 @pytest.mark.parametrize("settings, said", [

@@ -52,6 +52,10 @@ env:
           name: {{ $secret }}
           optional: {{ last . }}
           items: [{key: first-users, path: first-users}]
+      - secret:
+          name: {{ $secret }}
+          optional: true # Without it, nobody gets the metrics.
+          items: [{key: metrics.password, path: metrics.password}]
       {{- range until (int $.Values.tls.certManager.maxReplicas) }}
       - secret:
           name: {{ include "millrace.name" $ }}-{{ . }}-tls

@@ -1,7 +1,9 @@
 {{- $name := include "millrace.name" . }}{{ $m := .Values.monitoring }}
 {{- if $m.podMonitor }}
-{{- if or (get .Values.settings "metrics.listener") (get .Values.settings "metrics.password") }}
-{{- fail "monitoring.podMonitor works only without metrics.listener and metrics.password" }}
+{{- range list "metrics.listener" "metrics.user" "metrics.password" }}
+{{- if get $.Values.settings . }}
+{{- fail (printf "monitoring.podMonitor works only without the setting %s" .) }}
+{{- end }}
 {{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1
@@ -16,6 +18,9 @@ spec:
     - port: http
       scheme: https
       params: {groups: [led]}
+      basicAuth:
+        username: {name: {{ include "millrace.secret" . }}, key: metrics.user}
+        password: {name: {{ include "millrace.secret" . }}, key: metrics.password}
       relabelings: # A pod's address changes with each restart.
         - {action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance}
       tlsConfig:
