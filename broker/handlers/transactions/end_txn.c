@@ -8,6 +8,7 @@
 #include "broker/core/requests/access.h"
 #include "broker/node.h"
 #include "coord/metadata/command.h"
+#include "coord/metadata/txn.h"
 
 #define VERSION_FENCED 2 /* the first version with PRODUCER_FENCED */
 #define VERSION_BUMP   5 /* transactions version 2: the producer epoch grows */
@@ -19,12 +20,28 @@ static void complete(struct request *req, void *arg)
     request_reply(req);
 }
 
+/* Returns true if the transactional id no longer has the producer's epoch. */
+static bool is_outdated(struct request *req, const struct end_txn_request *in)
+{
+    struct slice value;
+    struct txn *t;
+    if (quorum_read_txn(req->node->quorum, in->transactional_id, &req->arena, &value) < 0 ||
+        slice_is_null(value) || txn_decode(in->transactional_id, value, &t) != 0)
+        return false;
+    bool outdated = t->producer_id != in->producer_id || t->epoch != in->producer_epoch;
+    txn_free(t);
+    return outdated;
+}
+
 static void ended(struct request *req, void *arg, enum error_code err, struct slice value)
 {
     (void)arg;
     thread_assert(&NET);
     const struct end_txn_request *in = req->in;
     struct end_txn_response *out = req->out;
+    /* The timeout has aborted it. Kafka Streams recovers only if it is told that it is fenced. */
+    if (err == ERR_INVALID_TXN_STATE && in->committed && is_outdated(req, in))
+        err = ERR_PRODUCER_FENCED;
     out->error_code = txns_error(err, req->header.api_version >= VERSION_FENCED);
     if (err != ERR_NONE) {
         request_reply(req);

@@ -8,6 +8,7 @@ from millrace_cluster import until
 
 TIMEOUT_S, RESTART_S = 10, 4
 YEAR_S = 365 * 86400
+PRODUCER_FENCED = 90
 NAME = "app-69"  # in slot 0; a broker that returns takes the lowest slots from the others
 
 
@@ -65,3 +66,14 @@ def test_broker_that_was_paused_does_not_take_the_next_transaction_for_the_one_i
         time.sleep(began + TIMEOUT_S - 0.5 - time.monotonic())
         producer.move()
         assert producer.end(commit=True) == 0
+
+
+def test_commit_after_the_timeout_is_told_that_it_is_fenced(cluster):
+    """Kafka Streams recovers from that. INVALID_TXN_STATE ends its thread."""
+    cluster.create_topic("t")
+    with txn.Raw(cluster, NAME, 1000) as producer:
+        assert producer.end(commit=True, version=5) == txn.INVALID_TXN_STATE, "none was begun"
+        assert producer.add("t") == 0 and producer.produce("t", b"too slow").error == 0
+        until(lambda: txn.is_settled(cluster, "t"), what="the abort")
+        assert producer.end(commit=True, version=5) == PRODUCER_FENCED
+        assert producer.end(commit=False, version=5) == 0
