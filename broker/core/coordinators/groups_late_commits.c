@@ -13,7 +13,7 @@
  * client's next try is accepted.
  *
  * Commits from outside the group are not checked: that is how tools reset offsets. The comparison
- * is with the database, so it does not see a newer commit that is still being written.
+ * is with the database, so a commit that is still being written counts as a higher one.
  */
 #include "broker/core/coordinators/group_kind.h"
 
@@ -54,6 +54,8 @@ bool group_commit_is_late(struct groups *gs, struct group_slot *slot, struct sli
     int64_t *last_us = g != NULL ? last_connection(g, member_id) : NULL;
     if (last_us == NULL)
         return false;
+    if (connected_us < *last_us && map_find(&slot->committing, c->group) != NULL)
+        return true;
     if (connected_us < MAX(*last_us, g->read_us) && lowers_an_offset(gs, c))
         return true;
     *last_us = MAX(*last_us, connected_us);

@@ -1,10 +1,12 @@
 """A member's commit that the network delivers late, on a connection that the member has given up,
 does not lower the group's offsets. The tests send it late themselves."""
+import time
+
 import pytest
 
 from members import MOVED
 from millrace_cluster import until
-from raw import consumer_groups, groups
+from raw import consumer_groups, groups, wire
 
 NOT_AVAILABLE = 15
 SESSION_MS = 300000
@@ -71,6 +73,19 @@ def test_commit_from_an_older_connection_does_not_lower_the_offset(cluster, prot
     assert member.committed() == 30
     member.commit_on_a_new_connection(20)  # what a client does that meant it
     assert member.committed() == 20
+
+
+def test_late_commit_does_not_lower_an_offset_that_is_still_being_written(cluster, protocol):
+    member = only_member(cluster, "under-way", protocol)
+    with member.connect() as old, member.connect() as new:
+        assert member.commit(old, 10) == 0
+        for node in cluster.ids():
+            cluster.disk(node).sync_ns = 100_000_000
+        new.send(wire.OFFSET_COMMIT, 9, groups.offset_commit_body(
+            member.group, member.topic, 30, member.generation, member.id, 9))
+        time.sleep(0.01)
+        assert member.commit(old, 20) == NOT_AVAILABLE
+        until(lambda: member.committed() == 30, what="the newer offset")
 
 
 def test_member_may_go_back_and_may_go_forward_on_several_connections(cluster, protocol):
