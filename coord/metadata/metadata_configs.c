@@ -143,6 +143,10 @@ static enum error_code operate(const struct image *img, struct settings *s,
         if (slice_is_null(op->value))
             break;
         combine(img, s, op, scope);
+        if (!w->checked && op->operation == CONFIG_APPEND &&
+            configs_find(s->configs, s->count, op->name).size > CONFIG_VALUE_MAX)
+            return apply_refuse(reason, ERR_INVALID_CONFIG, "A list may have at most %d bytes",
+                                CONFIG_VALUE_MAX);
         return ERR_NONE;
     case CONFIG_SET:
         if (slice_is_null(op->value))

@@ -3,8 +3,8 @@ from messages import APIS, ask, decode, encode
 from millrace_cluster import until
 from model import MODEL
 
-BROKER = 4
-INVALID_REQUEST = 42
+TOPIC, BROKER, APPEND = 2, 4, 2
+INVALID_CONFIG, INVALID_REQUEST = 40, 42
 MADE, RETENTION = "create.topics.made", "log.retention.ms"
 
 
@@ -58,3 +58,19 @@ def test_a_broker_with_old_metadata_also_removes_a_setting_that_it_has_not_seen(
     assert decode("AlterConfigs", 2, answer.data[answer.position:])["responses"][0][
         "error_code"] == 0
     assert defaults(cluster, late) == before
+
+
+def test_a_list_does_not_grow_beyond_what_an_answer_can_hold(make_cluster):
+    cluster = make_cluster(1)
+    topic = cluster.create_topic("t", replicas=1)
+
+    def append(broker):
+        value = ",".join(f"{10**9 + partition}:{broker}" for partition in range(1000))
+        with cluster.connect(1) as conn:
+            answer = ask(conn, "IncrementalAlterConfigs", 1, resources=[
+                {"resource_type": TOPIC, "resource_name": topic, "configs": [
+                    {"name": "leader.replication.throttled.replicas", "config_operation": APPEND,
+                     "value": value}]}])
+        return answer["responses"][0]["error_code"]
+
+    assert [append(broker) for broker in (1, 2, 3)] == [0, 0, INVALID_CONFIG]
