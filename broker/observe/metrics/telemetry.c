@@ -288,14 +288,16 @@ static enum error_code push_check(struct instance *i, const struct telemetry_pus
     if (i->asked_ms <= i->pushed_ms && is_early(i->pushed_ms, i, now_ms) && !push->terminating)
         return ERR_THROTTLING_QUOTA_EXCEEDED;
     i->pushed_ms = now_ms;
-    i->terminating = push->terminating;
     i->asks_again = true;
     if (push->subscription != i->subscription)
         return ERR_UNKNOWN_SUBSCRIPTION_ID;
     if (codec_name(push->codec) == NULL || push->codec < CODEC_NONE)
         return ERR_UNSUPPORTED_COMPRESSION_TYPE;
     i->asks_again = false;
-    return push->metrics.size > bytes_max ? ERR_TELEMETRY_TOO_LARGE : ERR_NONE;
+    if (push->metrics.size > bytes_max)
+        return ERR_TELEMETRY_TOO_LARGE;
+    i->terminating = push->terminating;
+    return ERR_NONE;
 }
 
 /* Decodes the metrics. This takes time, so it runs without the lock. */

@@ -126,6 +126,7 @@ def test_who_comes_too_early_or_with_nonsense_is_refused(client, subscription):
     assert client.push(b"garbage", compression_type=1) == INVALID_RECORD
     assert client.push(bytes(1 << 20) + b"x") == TOO_LARGE
     assert client.push(client_instance_id=uuid.UUID(int=0), wait=False) == INVALID
+    assert client.push(terminating=True, compression_type=9) == CODEC, "so it is not the last one"
     assert client.push(terminating=True, wait=False) == 0, "the last one, too"
     assert client.push() == INVALID
 
