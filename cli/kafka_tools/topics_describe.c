@@ -47,9 +47,10 @@ static bool is_reported(const struct description *d,
         if (slice_equals_text(config->name, "min.insync.replicas") &&
             !slice_to_number(config->value, 1, INT32_MAX, &min_isr))
             min_isr = 1;
+    int32_t replicas = replicas_wanted(d, p->partition_index, p->replica_nodes_count);
+    min_isr = MIN(min_isr, (int64_t)replicas); /* as on the broker */
     return call_count(t, REPORTS) == 0 ||
-           (call_has(t, "under-replicated-partitions") &&
-            p->isr_nodes_count < replicas_wanted(d, p->partition_index, p->replica_nodes_count)) ||
+           (call_has(t, "under-replicated-partitions") && p->isr_nodes_count < replicas) ||
            (call_has(t, "unavailable-partitions") && !led) ||
            (call_has(t, "under-min-isr-partitions") && (!led || p->isr_nodes_count < min_isr)) ||
            (call_has(t, "at-min-isr-partitions") && p->isr_nodes_count == min_isr);
