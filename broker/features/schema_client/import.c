@@ -105,7 +105,9 @@ static bool highest_ids_get(struct sr_session *s, struct sr_contents *all)
         int32_t told = sr_number(id_get(s, it->name, it->highest_id), "maxId");
         if (sr_is_passing(s->status))
             return false;
-        it->highest_id = MAX(it->highest_id, told);
+        /* A registry that does not tell may have deleted higher ids. */
+        it->highest_id =
+            told >= 0 ? MAX(it->highest_id, told) : MIN(it->highest_id, INT32_MAX - 1) + 1;
     }
     return true;
 }

@@ -155,6 +155,14 @@ def test_a_list_that_the_registry_cuts_is_read_to_its_end():
             assert run("schema", "list", "-n", "--registry", url).split() == names
 
 
+def test_an_import_gives_out_no_id_that_the_source_may_have_deleted(registry):
+    """This source ignores fetchMaxId."""
+    with other_registry({"/subjects": ["s"], "/subjects/s/versions": [1], "/subjects/s/versions/1":
+                         {"schema": '"int"', "id": 9, "version": 1}}) as (url, _):
+        run("schema", "import", url, "--registry", f"{registry.url}/contexts/.silent")
+    assert registry.register(":.silent:new", '"float"') > 100_000
+
+
 def test_an_import_gives_out_no_id_that_it_left_out(make_cluster):
     source, target = (Registry(with_registry(make_cluster, 1), 1) for _ in range(2))
     source.register(":.c:kept", '"int"')
