@@ -11,6 +11,8 @@ void group_slice_free(struct slice *s);
 void group_slice_set(struct slice *s, struct slice value); /* value may point into *s */
 /* The same, unless `value` is null. Returns true if the text has changed. */
 bool group_slice_update(struct slice *text, struct slice value);
+/* The same for a member's rack. One that joins without a rack has none. */
+bool group_rack_update(struct slice *rack, struct slice told, bool joins);
 
 /* "prefix-uuid" */
 struct slice group_new_id(struct slice prefix, const struct uuid *unique, struct arena *arena);

@@ -254,3 +254,11 @@ bool group_slice_update(struct slice *text, struct slice value)
     group_slice_set(text, value);
     return true;
 }
+
+bool group_rack_update(struct slice *rack, struct slice told, bool joins)
+{
+    if (!joins || !slice_is_null(told) || slice_is_null(*rack))
+        return group_slice_update(rack, told);
+    group_slice_free(rack);
+    return true;
+}

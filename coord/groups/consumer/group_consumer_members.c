@@ -186,7 +186,8 @@ static bool client_update(struct group_consumer *g, struct consumer_member *m,
 bool consumer_member_update(struct group_consumer *g, struct consumer_member *m,
                             const struct consumer_heartbeat *in)
 {
-    bool changed = group_slice_update(&m->rack, in->rack);
+    bool changed = group_rack_update(&m->rack, in->rack, in->epoch == 0);
+    bool moved = changed && !slice_is_null(m->instance_id); /* it came back in another rack */
     changed |= group_slice_update(&m->instance_id, in->instance_id);
     changed |= group_slice_update(&m->client_id, in->client_id);
     if (in->rebalance_timeout_ms >= 0 && in->rebalance_timeout_ms != m->rebalance_timeout_ms) {
@@ -198,6 +199,7 @@ bool consumer_member_update(struct group_consumer *g, struct consumer_member *m,
     bool joins = in->epoch == 0;
     bool others =
         group_slice_update(&m->regex, joins && in->regex.size == 0 ? SLICE("") : in->regex);
+    others |= moved;
     changed |= client_update(g, m, in);
     struct consumer_names names = {0};
     if (joins || in->topics_count >= 0) {

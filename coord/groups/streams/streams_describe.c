@@ -139,7 +139,11 @@ static void member_describe(const struct streams_group *g, const struct streams_
         offsets_describe(group->topology, &m->offsets, arena, &out->task_offsets_count);
     out->task_end_offsets =
         offsets_describe(group->topology, &m->end_offsets, arena, &out->task_end_offsets_count);
-    assignment_describe(g->topology, &m->assigned, arena, &out->assignment);
+    struct partition_set held = {0};
+    partition_set_copy(&held, &m->assigned);
+    partition_set_add(&held, &m->revoking);
+    assignment_describe(g->topology, &held, arena, &out->assignment);
+    partition_set_deinit(&held);
     assignment_describe(g->topology, &m->target, arena, &out->target_assignment);
 }
 

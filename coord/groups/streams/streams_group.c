@@ -110,23 +110,24 @@ static bool has_room(const struct streams_group *g, const struct streams_member 
                   g->config.size_max);
 }
 
-/* The first member sets the group's topology. */
+/* A member that joins an empty group sets its topology. */
 static bool topology_take(struct streams_group *g, struct streams_heartbeat *beat)
 {
     const struct streams_group_heartbeat_topology *told = beat->in->topology;
-    if (told == NULL || (g->topology != NULL && told->epoch < g->topology->epoch))
+    bool sets = g->members.count == 0;
+    if (told == NULL || (!sets && told->epoch < g->topology->epoch))
         return true;
     struct buffer reason = {0};
     struct streams_topology *t = streams_topology_new(told, &reason);
     if (t == NULL)
         refuse(beat, ERR_STREAMS_INVALID_TOPOLOGY, arena_copy(beat->arena, buffer_slice(&reason)));
-    else if (g->topology != NULL && !streams_topology_equal(t, g->topology))
+    else if (!sets && !streams_topology_equal(t, g->topology))
         refuse(beat, ERR_INVALID_REQUEST, SLICE("Topology updates are not supported yet."));
     buffer_deinit(&reason);
-    if (g->topology == NULL)
+    sets = sets && t != NULL;
+    streams_topology_free(sets ? g->topology : t);
+    if (sets)
         g->topology = t;
-    else
-        streams_topology_free(t);
     return beat->out->error_code == ERR_NONE;
 }
 

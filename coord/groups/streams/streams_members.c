@@ -164,7 +164,7 @@ bool streams_member_update(struct streams_group *g, struct streams_member *m,
     bool matters = group_slice_update(&m->process_id, in->process_id);
     if (matters && in->member_epoch == 0) /* its new process may have some of its tasks */
         partition_set_deinit(&m->assigned);
-    matters |= group_slice_update(&m->rack, in->rack_id);
+    matters |= group_rack_update(&m->rack, in->rack_id, in->member_epoch == 0);
     matters |= tags_update(m, in);
     matters |= endpoint_update(g, m, in);
     matters |= number_update(&m->topology_epoch, in->topology != NULL ? in->topology->epoch : -1);

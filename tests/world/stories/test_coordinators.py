@@ -223,3 +223,54 @@ def test_a_topology_is_the_same_in_any_order_of_its_joins(cluster):
     until(lambda: (error := join("second", [3, 2], [0, 1])) == 0 or error == 42)
     assert join("second", [3, 2], [0, 1]) == 0
     assert join("third", [0, 2], [1, 3]) == 42  # INVALID_REQUEST
+
+
+def streams_described(cluster):
+    with cluster.connect(cluster.coordinator("app")) as conn:
+        return ask(conn, "StreamsGroupDescribe", 0, group_ids=["app"])["groups"][0]
+
+
+def test_an_application_that_was_stopped_may_come_back_with_another_topology(cluster):
+    members = streams_members(cluster)
+    cluster.commit("app", cluster.create_topic("a", 2), 7)
+    until(lambda: members.join("old")["error_code"] == 0)
+    members.subtopologies = [streams_groups.subtopology(0, ["a"])]
+    assert members.join("new")["error_code"] == 42  # INVALID_REQUEST
+    assert members.beat("old", -1)["error_code"] == 0
+    assert members.join("new")["error_code"] == 0
+    until(lambda: members.beat("new") and "new" in members.tasks and members.counts("new")[0] == 2)
+    cluster.stop(cluster.coordinator("app"))
+    group = until(lambda: (found := streams_described(cluster))["error_code"] == 0 and found)
+    assert group["topology"]["subtopologies"][0]["source_topics"] == ["a"]
+    with cluster.connect(cluster.coordinator("app")) as conn:
+        assert groups.offset_fetch(conn, "app", {"a": [0]})["a", 0].offset == 7
+
+
+def test_a_streams_member_is_described_as_it_is(cluster):
+    """It has a task until it has given it up, and no rack after a restart without one."""
+    members = streams_members(cluster)
+    members.subtopologies = [streams_groups.subtopology(0, [cluster.create_topic("a", 2)])]
+    until(lambda: members.join("first", instance_id="i", rack_id="r")["error_code"] == 0)
+    members.beat("first", -2, instance_id="i")
+    members.join("again", instance_id="i")
+    until(lambda: members.beat("again") and "again" in members.tasks and members.counts("again")[0])
+    members.join("second")
+    until(lambda: members.beat("again") and members.counts("again")[0] == 1)
+    (member,) = (m for m in streams_described(cluster)["members"] if m["member_id"] == "again")
+    assert (streams_groups.count(member["assignment"]["active_tasks"]), member["rack_id"]) == (2, None)
+
+
+def test_a_static_consumer_that_comes_back_in_another_rack_is_assigned_anew(cluster):
+    topic = cluster.create_topic("t")
+
+    def restart(name, rack):
+        member = consumer_groups.Member(lambda: cluster.connect(cluster.coordinator("g")), "g",
+                                        name, [topic], instance="i", rack=rack)
+        until(lambda: member.join().error == 0)
+        with member.connect() as conn:
+            group = consumer_groups.describe(conn, "g")
+        assert member.beat(epoch=-2).error == 0
+        return group.epoch, group.members[name].rack
+
+    assert [restart(*it) for it in zip("abcd", ("x", "x", "y", None), strict=True)] == [
+        (2, "x"), (2, "x"), (3, "y"), (4, None)]

@@ -95,7 +95,7 @@ TEST(a_topology_that_cannot_work_is_refused)
     expect_invalid(k);
 }
 
-TEST(a_group_keeps_its_first_topology)
+TEST(a_group_with_members_keeps_its_topology)
 {
     struct streams_kit *k = sk_new("<a; <b", 1);
     sk_topic(k, "a", 1);
