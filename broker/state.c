@@ -49,7 +49,7 @@ STATE("files being replaced or deleted: `LOG/*.deleted` `LOG/*.cleaned` `LOG/*.t
       "`*-future/*`", DELETED_TOPIC("deleted"), BACKUP("not copied"), RESTORE("not needed"),
       MIRROR("not copied"))
 STATE("the journal: `.millrace-journal` `LOG/*.journaled` `LOG/*.unjournaled`",
-      DELETED_TOPIC("its batches **stay** until they are overwritten, and are never replayed"),
+      DELETED_TOPIC("erased"),
       BACKUP("not copied, but both kinds of backup have its acknowledged records"),
       RESTORE("begins empty"), MIRROR("not copied"))
 STATE("checkpoints of a log folder: `*-checkpoint` `.millrace-checkpoint-ids`",

@@ -46,7 +46,7 @@
 #include "proto/base/mutant.h"
 #include "proto/base/rng.h"
 #include "replication/journal/format.h"
-#include "replication/journal/ring.h"
+#include "replication/journal/stale.h"
 #include "replication/log/log_journal.h"
 #include "replication/log/segments/segment.h"
 
@@ -55,6 +55,7 @@
 #define FIRST_UNITS  256 /* the file's first size */
 #define BEHIND_UNITS 16  /* a segment with fewer is not written behind */
 #define FILL_UNITS   64  /* zeros ahead of the head */
+#define ERASE_UNITS  64  /* at a time, because the next commit waits for them */
 #define SMALL_UNITS  16  /* only such commits gain from the zeros */
 /* A sync waits several times for all that the disk has queued. Beside a drain, the journal keeps
  * its share of the disk only with large commits. */
@@ -76,8 +77,10 @@ struct journal {
     struct journal_header header; /* as it is on disk */
     struct ring ring;
     struct ring drained; /* the ring when the last drain began */
-    int64_t filled_size; /* the file has disk blocks up to here */
-    struct buffer block; /* the next one; aligned, and so large that it never moves */
+    struct stale stale;
+    int64_t erased_number; /* not 0: the blocks before this one are erased without waiting */
+    int64_t filled_size;   /* the file has disk blocks up to here */
+    struct buffer block;   /* the next one; aligned, and so large that it never moves */
     bool direct; /* blocks are written past the page cache, which would cost more than the write */
     struct commit commit;
     int64_t unsynced_number; /* all blocks before this one are on disk */
@@ -157,6 +160,7 @@ int journal_open(const struct journal_place *place, int64_t bytes_max,
     j->drains = j->unsynced_number = 1;
     j->last_mark = j->header.id - j->header.id % LOG_MARKS_APART;
     ring_init(&j->ring, place->unit, bytes_max);
+    stale_init(&j->stale, place->unit);
     file_path(place, path);
     (void)fs->remove(fs->arg, path); /* a sync of the earlier try's file may have failed */
     int err = fs->open(fs->arg, path, FS_CREATE_NEW, &j->file);
@@ -213,6 +217,7 @@ void journal_free(struct journal *j)
     if (j->file.fd >= 0)
         j->place.fs->close(j->place.fs->arg, j->file);
     buffer_deinit(&j->block);
+    stale_deinit(&j->stale);
     free(j);
 }
 
@@ -320,12 +325,16 @@ static void block_write(struct journal *j)
     struct journal_numbers n = {.own = j->ring.next_number, .commit = j->unsynced_number};
     journal_block_seal(&j->block, j->header.id, n, j->place.unit);
     int64_t size = (int64_t)j->block.size, position = ring_place(&j->ring, size);
+    struct ring_run run = {position, position + size};
     int err = position + size > j->header.file_size ? grow(j, position + size) : 0;
     if (err == 0) {
         fill(j, position);
         err = block_put(j, position);
+        if (err != 0) /* a part of it may be there */
+            stale_add(&j->stale, run);
     }
     if (err == 0) {
+        stale_remove(&j->stale, run);
         j->filled_size = MAX(j->filled_size, position + (int64_t)j->block.size);
         ring_wrote(&j->ring, size);
         j->commit.bytes += size;
@@ -473,6 +482,37 @@ int journal_commit(struct journal *j, int64_t now_ms, int *names_error)
     return err;
 }
 
+/* --- Void blocks --- */
+
+void journal_erase_soon(struct journal *j)
+{
+    j->erased_number = j->ring.next_number;
+}
+
+/* The zeros need no sync, because a start removes the file. */
+int64_t journal_erase(struct journal *j, int64_t now_ms)
+{
+    CHECK(j->block.size == 0);
+    if (j->erased_number != 0 && j->ring.first_number >= j->erased_number) {
+        j->erased_number = 0;
+        stale_hurry(&j->stale);
+    }
+    if (journal_is_broken(j))
+        return INT64_MAX;
+    struct ring_run run = stale_ripe(&j->stale, ERASE_UNITS * j->ring.unit, now_ms);
+    if (run.end == run.begin)
+        return j->stale.round_ms;
+    j->block.size = (size_t)(run.end - run.begin);
+    memset(j->block.data, 0, j->block.size);
+    int err = block_put(j, run.begin);
+    buffer_clear(&j->block);
+    if (err == 0)
+        stale_remove(&j->stale, run);
+    else
+        stale_add(&j->stale, run); /* it is tried again when it is ripe again */
+    return now_ms;
+}
+
 /* --- Drains --- */
 
 void journal_write_behind(struct journal *j, int64_t bytes_min)
@@ -533,6 +573,8 @@ int journal_drain_end(struct journal *j, struct drain *drain)
         return 0;
     }
     ring_release(&j->ring, &j->drained);
+    FOR_EACH (run, j->drained.runs, j->drained.runs_count)
+        stale_add(&j->stale, *run);
     atomic_store(&j->counts->of[JOURNAL_USED_BYTES], ring_used_bytes(&j->ring));
     return 0;
 }

@@ -80,6 +80,12 @@ int journal_commit(struct journal *j, int64_t now_ms, int *names_error) MUST_CHE
  * Fewer than bytes_min are not worth an operation of the disk. */
 void journal_write_behind(struct journal *j, int64_t bytes_min);
 
+/* Writes zeros over a few void blocks (stale.h). Returns when it should be called again. No commit
+ * is under way. */
+int64_t journal_erase(struct journal *j, int64_t now_ms);
+/* All blocks so far are to be erased as soon as a drain has made them void. */
+void journal_erase_soon(struct journal *j);
+
 /* As ring_drain_due_ms() and ring_drainers(). */
 int64_t journal_drain_due_ms(const struct journal *j);
 int journal_drainers(const struct journal *j);

@@ -8,6 +8,7 @@
 #include "proto/base/logging.h"
 #include "replication/log/files/partition_metadata.h"
 #include "replication/replicas/replicas_internal.h"
+#include "replication/replicas/writer.h"
 
 #define STOP_MS 2000
 
@@ -30,6 +31,8 @@ static void removal_run(void *arg)
         LOG_WARN("could not delete a log folder",
                  "dir=%s error=\"%s\" next=\"it is deleted at the next start\"", r->folder,
                  strerror(-err));
+    if (atomic_load(&r->dir->owner->loaded) && atomic_load(&r->dir->owner->removes_until_ms) == 0)
+        writer_erase(r->dir->writer);
     free(r->folder);
     free(r);
 }

@@ -17,6 +17,7 @@
 #define UNITS_MIN  256  /* a smaller one is not begun */
 #define RETRY_MS   1000 /* after a drain that met a shortage */
 #define FILE_SYNCS 5    /* of a flush with new files (log_sync.c) */
+#define ERASE_MS   5    /* the shortest pause between two writes of zeros */
 #define IDLE_MS    3600000
 
 struct taken {
@@ -28,7 +29,7 @@ struct writer {
     struct log_dir *dir; /* constant */
     struct journal_counts counts;
     struct rest rest, pausing; /* without work, and between commits */
-    atomic_bool hurried;
+    atomic_bool hurried, erases;
 
     struct mutex lock; /* taken after a replica's lock, or alone */
     /* Guarded by lock. */
@@ -47,6 +48,7 @@ struct writer {
     bool draining;
     struct drain drain;
     int64_t retry_ms; /* no drain begins before this time */
+    int64_t erase_ms; /* and nothing is erased before this one */
     int64_t bytes;    /* the journal's largest size */
     bool holds;       /* appends may wait in memory */
     bool gathers;     /* it pauses between commits */
@@ -199,6 +201,24 @@ static int64_t drains_keep(struct writer *w)
     return IDLE_MS;
 }
 
+/* Takes at most a fifth of the thread's time. Returns for how long there is nothing to erase. */
+static int64_t erasing_keep(struct writer *w)
+{
+    int64_t began_ms = clock_monotonic_ms();
+    if (atomic_load(&w->erases) && atomic_exchange(&w->erases, false)) {
+        journal_erase_soon(w->journal);
+        writer_hurry(w);
+    }
+    if (began_ms < w->erase_ms)
+        return w->erase_ms - began_ms;
+    int64_t due_ms = journal_erase(w->journal, began_ms);
+    if (due_ms > began_ms)
+        return MIN(due_ms - began_ms, IDLE_MS);
+    int64_t now_ms = clock_monotonic_ms();
+    w->erase_ms = now_ms + MAX(4 * (now_ms - began_ms), ERASE_MS);
+    return w->erase_ms - now_ms;
+}
+
 /* --- A busy folder --- */
 
 static void write_held(void *arg, struct replica_entry *e)
@@ -235,8 +255,8 @@ static int64_t pace_keep(struct writer *w)
 
 static int64_t upkeep(struct writer *w)
 {
-    int64_t pace_ms = pace_keep(w), drains_ms = drains_keep(w);
-    return MIN(pace_ms, drains_ms);
+    int64_t pace_ms = pace_keep(w), drains_ms = drains_keep(w), erase_ms = erasing_keep(w);
+    return MIN(MIN(pace_ms, drains_ms), erase_ms);
 }
 
 /* After a failure, the next demand tries again. */
@@ -404,6 +424,12 @@ int writer_sync_segments(struct writer *w, struct log *log, struct log_flush *fl
 void writer_hurry(struct writer *w)
 {
     if (!atomic_exchange(&w->hurried, true))
+        rest_cut(&w->rest);
+}
+
+void writer_erase(struct writer *w)
+{
+    if (!atomic_exchange(&w->erases, true))
         rest_cut(&w->rest);
 }
 

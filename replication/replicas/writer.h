@@ -45,6 +45,8 @@ void writer_offer(struct writer *w, struct log *log, struct log_flush *flush);
 int writer_sync_segments(struct writer *w, struct log *log, struct log_flush *flush) MUST_CHECK;
 /* Asks for a drain, because the journal keeps the files of deleted segments open. Any thread. */
 void writer_hurry(struct writer *w);
+/* Has all entries so far drained and erased, because a log was deleted. Any thread. */
+void writer_erase(struct writer *w);
 
 /* Of the log folder with this index. Any thread. */
 const struct journal_counts *writer_counts(const struct replicas *rs, int dir);

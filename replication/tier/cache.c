@@ -167,6 +167,23 @@ void tier_cache_tend(struct tier_cache *cache)
     trim(cache, NULL, now_ms(cache) - IDLE_MS);
 }
 
+void tier_cache_forget(struct tier_cache *cache, bool (*is_gone)(void *arg, struct uuid topic_id),
+                       void *arg)
+{
+    struct list gone, *link;
+    list_init(&gone);
+    mutex_lock(&cache->lock);
+    LIST_FOR_EACH (item, &cache->idle, struct item, link) {
+        if (item->users > 0 || !is_gone(arg, item->key.topic_id))
+            continue;
+        item_unlink(cache, item);
+        list_push_back(&gone, &item->link);
+    }
+    mutex_unlock(&cache->lock);
+    while ((link = list_pop_front(&gone)) != NULL)
+        item_free(CONTAINER_OF(link, struct item, link));
+}
+
 /* --- Loading --- */
 
 /* Notes the batches that begin in this block. *next is the place of the next one. */

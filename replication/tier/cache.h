@@ -41,6 +41,9 @@ struct tier_cache *tier_cache_new(const struct tier_cache_parts *parts);
 void tier_cache_free(struct tier_cache *cache);
 /* Call it every few seconds. It drops what nobody reads, and gives way to the logs. */
 void tier_cache_tend(struct tier_cache *cache);
+/* Drops the pieces of the topics for which is_gone() is true. It runs with the cache's lock. */
+void tier_cache_forget(struct tier_cache *cache, bool (*is_gone)(void *arg, struct uuid topic_id),
+                       void *arg);
 /* Goes on in another folder, because the disk of the present one has failed. `dir` is created, and
  * emptied. The chunks are loaded again. */
 void tier_cache_move(struct tier_cache *cache, const struct fs *fs, const char *dir);

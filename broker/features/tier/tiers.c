@@ -280,6 +280,11 @@ static void rates_apply(struct tiers *t, const struct image *img)
     mutex_unlock(&t->lock);
 }
 
+static bool topic_is_gone(void *img, struct uuid topic_id)
+{
+    return image_find_topic_by_id(img, topic_id) == NULL;
+}
+
 static void tiers_run(void *arg)
 {
     struct tiers *t = arg;
@@ -294,6 +299,7 @@ static void tiers_run(void *arg)
             rates_apply(t, img);
             ownership_tend(t, before, img);
             schedule_jobs(t, img);
+            tier_cache_forget(t->reader.cache, topic_is_gone, img);
         }
         image_unref(before);
         before = img;

@@ -6,7 +6,7 @@
 #include "proto/base/rng.h"
 #include "proto/wire.h"
 #include "replication/journal/format.h"
-#include "replication/journal/ring.h"
+#include "replication/journal/stale.h"
 #include "tests/unit/unit.h"
 
 #define UNITS 40
@@ -39,6 +39,29 @@ TEST(a_block_never_takes_the_room_of_one_that_counts)
         then = r;
     }
     assert_true(wraps > 100 && refusals > 100);
+}
+
+TEST(void_units_are_erased_after_two_rounds_unless_they_were_overwritten)
+{
+    struct stale s;
+    stale_init(&s, 8);
+    stale_add(&s, (struct ring_run){8, 80});
+    struct ring_run none = stale_ripe(&s, 32, 0);
+    assert_int_equal(none.begin, none.end);
+    stale_remove(&s, (struct ring_run){8, 24});
+    stale_add(&s, (struct ring_run){80, 88});
+    for (int64_t begin = 24; begin < 80; begin += 32) {
+        struct ring_run run = stale_ripe(&s, 32, STALE_ROUND_MS);
+        assert_true(run.begin == begin && run.end == MIN(begin + 32, (int64_t)80));
+        stale_remove(&s, run);
+    }
+    stale_hurry(&s);
+    struct ring_run last = stale_ripe(&s, 32, STALE_ROUND_MS);
+    assert_true(last.begin == 80 && last.end == 88);
+    stale_remove(&s, last);
+    (void)stale_ripe(&s, 32, 2 * STALE_ROUND_MS);
+    assert_int_equal(s.round_ms, INT64_MAX);
+    stale_deinit(&s);
 }
 
 TEST(a_steady_load_keeps_to_the_room_of_two_drains)
