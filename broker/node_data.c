@@ -20,6 +20,7 @@
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/text/address.h"
+#include "replication/log/files/modes.h"
 #include "replication/replicas/reserve.h"
 
 #define ROLE_WAIT_MS 500
@@ -253,6 +254,7 @@ static int quorum_begin(struct node *n, const struct quorum_callbacks *callbacks
         return rc;
     n->quorum_dir = folders_full_path(mem_strdup(dir));
     rc = node_data_make_dirs(n->quorum_dir);
+    modes_close(n->quorum_dir, 2);
     if (rc == 0)
         rc = voters_parse(list, voters, VOTERS_MAX, &count);
     if (rc == 0 && begins_alone(&n->config, voters, count))
@@ -327,6 +329,7 @@ int node_data_open(struct node *n, const struct quorum_callbacks *quorum,
         dirs[i] = folders_full_path(dirs[i]);
         (void)node_data_make_dirs(
             dirs[i]); /* a failure is logged; the others are used without it */
+        modes_close_log_dir(dirs[i]);
     }
     if (rc == 0)
         rc = folders_tell_apart(dirs, &count);

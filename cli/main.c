@@ -1,5 +1,6 @@
 /* The program's entry. cli/commands.c has the table of its commands. */
 #include <openssl/crypto.h>
+#include <sys/stat.h>
 
 #include "broker/core/config/config_foreign.h"
 #include "cli/cli.h"
@@ -15,6 +16,8 @@ int main(int argc, char **argv)
 {
     /* A command may end while another thread still uses OpenSSL, so exit() must not free it. */
     CHECK(OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) == 1);
+    /* Whatever a library or a command creates, other users cannot read it. */
+    umask(umask(0) | S_IWGRP | S_IRWXO);
     mapped_files_allocate();
     if (argc == 2 && strcmp(argv[0], QUERY_PROGRAM) == 0)
         query_serve(argv[1], config_may_be_secret);

@@ -43,8 +43,9 @@ int folder_owner_enter(const struct config *c)
     if (err != 0)
         return err;
     /* The node creates the quorum folder itself. The folder above may be shared by a group. */
-    bool known = stat(dir, &owner) == 0 && owner.st_uid != 0;
-    if (!known && (geteuid() != 0 || parent_stat(dir, &owner) != 0))
+    int found = stat(dir, &owner) == 0 ? 0 : -errno;
+    bool known = found == 0 && owner.st_uid != 0;
+    if (!known && ((geteuid() != 0 && found != -EACCES) || parent_stat(dir, &owner) != 0))
         return 0;
     if (owner.st_uid == geteuid() || (geteuid() == 0 && become(&owner) == 0))
         return 0;

@@ -18,6 +18,7 @@
 #include "proto/base/rng.h"
 #include "proto/base/thread.h"
 #include "replication/log/files/fs.h"
+#include "replication/log/files/modes.h"
 
 #define INCOMING      "incoming"
 #define LEFTOVER_S    86400 /* a file in INCOMING that is this old was left by a crash */
@@ -97,11 +98,15 @@ static int make_parents(const char *file, size_t known)
     return err;
 }
 
-static void tidy(struct folder *f, time_t now)
+/* Also closes the folder of this key's cluster, but not the root, which others may use too. */
+static void tidy(struct folder *f, const char *key, time_t now)
 {
     char path[FS_PATH_MAX];
     struct stat st;
+    snprintf(path, sizeof(path), "%s/%.*s", f->root, (int)strcspn(key, "/"), key);
+    modes_close(path, 0);
     path_of(f, INCOMING, path);
+    modes_close(path, 0);
     DIR *dir = opendir(path);
     for (struct dirent *e; dir != NULL && (e = readdir(dir)) != NULL;)
         if (fstatat(dirfd(dir), e->d_name, &st, 0) == 0 && st.st_mtime < now - LEFTOVER_S)
@@ -131,7 +136,7 @@ static int write_parts(struct folder *f, const struct store_call *call, const ch
         err = fs_real.sync(NULL, file);
     fs_real.uncache(NULL, file, 0, 0);
     if (!atomic_exchange(&f->tidied, true) && fstat(file.fd, &st) == 0)
-        tidy(f, st.st_mtime);
+        tidy(f, call->key, st.st_mtime);
     fs_real.close(NULL, file);
     return err;
 }

@@ -1,0 +1,67 @@
+/* See modes.h. */
+#include "replication/log/files/modes.h"
+
+#include <fnmatch.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "replication/log/files/fs.h"
+
+#define LOG_DIR_LEVELS 2 /* quorum/raft/FILE */
+
+static const char *const OWN_NAMES[] = {
+    "*-+([0-9])",      "*-+([0-9]).*-@(stray|delete|deleted|future)",
+    ".millrace-*",     "*[-.]checkpoint?(.tmp)",
+    ".lock",           ".kafka_cleanshutdown",
+    "quorum*",         "meta.properties*",
+    "tier-cache",      "restore-point.*",
+    "bootstrap.users*"};
+
+struct closing {
+    const char *dir;
+    int levels;
+    bool is_shared;
+};
+
+static int close_entry(void *arg, const char *name)
+{
+    const struct closing *c = arg;
+    char path[FS_PATH_MAX];
+    struct stat st;
+    if (snprintf(path, sizeof(path), "%s/%s", c->dir, name) < (int)sizeof(path) &&
+        lstat(path, &st) == 0 && !S_ISLNK(st.st_mode))
+        modes_close(path, c->levels);
+    return 0;
+}
+
+void modes_close(const char *path, int levels)
+{
+    struct stat st;
+    if (stat(path, &st) != 0 || (st.st_mode & S_IRWXO) == 0 || st.st_uid != geteuid() ||
+        (st.st_mode & S_ISVTX) != 0)
+        return;
+    if (S_ISDIR(st.st_mode) && levels > 0)
+        (void)!fs_real.list(NULL, path, close_entry, &(struct closing){path, levels - 1, false});
+    (void)chmod(path, st.st_mode & ALLPERMS & ~(mode_t)S_IRWXO);
+}
+
+static int close_own(void *arg, const char *name)
+{
+    struct closing *c = arg;
+    FOR_EACH (pattern, OWN_NAMES, ARRAY_COUNT(OWN_NAMES))
+        if (fnmatch(*pattern, name, FNM_EXTMATCH) == 0)
+            return close_entry(c, name);
+    c->is_shared = c->is_shared || strcmp(name, "lost+found") != 0;
+    return 0;
+}
+
+void modes_close_log_dir(const char *dir)
+{
+    struct stat st;
+    struct closing c = {dir, LOG_DIR_LEVELS, false};
+    if (stat(dir, &st) == 0 && (st.st_mode & S_IRWXO) != 0 &&
+        fs_real.list(NULL, dir, close_own, &c) == 0 && !c.is_shared)
+        modes_close(dir, 0);
+}
