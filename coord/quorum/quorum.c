@@ -76,13 +76,13 @@ static bool is_listed_as_voter(const struct quorum *q, const struct raft_server 
 static void publish_members(struct quorum *q)
 {
     bool votes = false;
+    places_review(q);
     mutex_lock(&q->lock);
     size_t before = q->listed.count;
     FOR_EACH (s, q->raft.configuration.servers, (int)q->raft.configuration.n) {
         struct quorum_member m = {.node_id = raft_id_node(s->id),
                                   .voter = is_listed_as_voter(q, s, before)};
-        const char *address = places_find(q, s);
-        snprintf(m.address, sizeof(m.address), "%s", address[0] != '\0' ? address : s->address);
+        snprintf(m.address, sizeof(m.address), "%s", places_find(q, s));
         vec_push(&q->listed, m);
         votes = votes || (s->role == RAFT_VOTER && s->id == q->marker.raft_id);
     }

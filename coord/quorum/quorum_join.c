@@ -698,7 +698,6 @@ static void watch(struct quorum *q)
     int64_t now_ms = clock_monotonic_ms();
     members_turn(q);
     rivals_turn(q);
-    places_review(q);
     if (leader_heard(q, now_ms) || q->marker.cluster_id[0] == '\0') {
         j->leaderless_since_ms = 0;
         j->waiting_since_ms = now_ms;

@@ -32,8 +32,9 @@ static void node_fill(struct request *req, const struct quorum_member *m,
                       struct describe_quorum_node *o)
 {
     const char *colon = strrchr(m->address, ':');
-    CHECK(colon != NULL);
     o->node_id = m->node_id;
+    if (colon == NULL)
+        return; /* after a move, a member's address is known only when it has connected */
     o->listeners = describe_quorum_listener_array(&req->arena, 1);
     o->listeners_count = 1;
     o->listeners[0].name = slice_from_text(req->node->config.controller.name);

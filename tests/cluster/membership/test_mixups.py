@@ -261,3 +261,40 @@ def test_broker_of_a_copy_does_not_register_in_the_original(make_cluster):
     until(lambda: "restored from a snapshot" in copy.log(4), what="its metadata")
     copy.run("--timeout", 30, "up")
     assert original.active(1) == {1, 2, 3}
+
+
+@pytest.mark.parametrize("is_new", [False, True], ids=["copied", "added"])
+def test_broker_of_a_copy_stays_out_of_the_original_while_its_voters_are_down(make_cluster, is_new):
+    """The copy's log keeps the addresses of the original's voters, also after it has run."""
+    original, copy = (make_cluster(3 if is_new else 4, broker_session_timeout_ms=4000)
+                      for _ in range(2))
+    original.create_on("t", [1, 2, 3], [2, 3, 1], [3, 1, 2])
+    for node in original.ids():
+        original.pause(node)
+    for node in original.ids():  # as snapshots of running machines have them
+        copy.kill(node)
+        shutil.rmtree(copy.data(node))
+        shutil.copytree(original.data(node), copy.data(node))
+    for node in original.ids():
+        original.resume(node)
+    if not is_new:
+        original.stop(4)
+    original.await_isr("t", 3)
+    for partition in range(3):
+        original.write("t", [b"only the original's"], partition)
+    for node in 1, 2, 3:
+        copy.start_only(node)
+    until(lambda: all(copy.metadata(n, []).brokers.get(n) == copy.address(n)
+                      for n in (1, 2, 3)), 30, "the copy")
+    copy.run("add") if is_new else copy.start(4)
+    assert copy.active(4) == {1, 2, 3, 4}
+    for node in 4, 3, 2, 1:
+        copy.kill(node)
+    copy.mark()
+    copy.start_only(4)
+    until(lambda: "have not elected a leader" in copy.log(4) or "joined the" in copy.log(4), 30,
+          "the end of its search")
+    assert "joined the" not in copy.log(4) and original.active(1) == {1, 2, 3}
+    copy.up_again()
+    assert copy.active(4) == {1, 2, 3, 4}
+    assert not [f for f in copy.dir.glob("node-*/data/t-*/*.log") if b"only the" in f.read_bytes()]
