@@ -57,10 +57,19 @@ class Cluster:
     def __exit__(self, *_):
         self.end()
 
+    @staticmethod
+    def replicas_of(words):
+        """A test's cluster keeps the numbers that it begins with, also with a released program."""
+        if words[-2:-1] != ("up",):
+            return {}
+        replicas, in_sync = (3, 2) if int(words[-1]) >= 3 else (1, 1)
+        return {"default.replication.factor": replicas, "min.insync.replicas": in_sync}
+
     def run(self, *words, timeout_s=120, env=None):
         """Runs the script and returns its output. `env` adds variables for nodes it starts."""
         self.is_configured_by_env |= any(name.startswith("KAFKA_") for name in env or ())
-        sets = [w for k, v in (self.profile | self.settings).items() for w in ("--set", f"{k}={v}")]
+        settings = self.profile | self.replicas_of(words) | self.settings
+        sets = [w for k, v in settings.items() for w in ("--set", f"{k}={v}")]
         done = subprocess.run(  # the python3 of PATH may be a wrapper that is slow to start
             [sys.executable, "-S", SCRIPT, "--dir", str(self.dir), "--port", str(self.port), *sets,
              *map(str, words)],
