@@ -40,5 +40,5 @@ void laggards_look(struct laggards *l, const struct image *img, const struct bal
 /* Call it before `stuck` is used. A move that began after the last look is not stuck, even if its
  * partition was. */
 void laggards_excuse_new_moves(struct laggards *l, const struct image *img);
-/* This node was not the active controller for away_ms. No partition is stuck until the next look. */
+/* This node was not the active controller for away_ms. Nothing is stuck until the next look. */
 void laggards_postpone(struct laggards *l, int64_t away_ms);

@@ -3,8 +3,8 @@
  *
  * The timer runs on the first network thread for clients, and looks only at slots where something
  * is due. While the process was paused, the lease was lost or a slot was not settled, heartbeats
- * could not arrive. So all deadlines move by the length of such a break. To know when one began, the
- * timer fires every WATCH_MS while there are groups.
+ * could not arrive. So all deadlines move by the length of such a break. To know when one began,
+ * the timer fires every WATCH_MS while there are groups.
  */
 #include "broker/core/coordinators/groups_internal.h"
 

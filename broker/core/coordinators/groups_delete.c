@@ -6,8 +6,8 @@
  * runs on the timer's thread and takes a few groups at a time. A group with a commit under way is
  * left for the next search, because an acknowledged commit must not be deleted.
  *
- * Unless that retention is set, an old offset stays while unread records follow it. Only the leaders
- * know that. So a step looks at its groups twice: before it asks them, and with their answers.
+ * Unless that retention is set, an old offset stays while unread records follow it. Only the
+ * leaders know that. So a step looks at its groups twice: before it asks, and with the answers.
  */
 #include "broker/core/coordinators/groups_internal.h"
 
@@ -251,9 +251,9 @@ static bool may_have_unread(struct groups *gs, const struct image *img,
                             const struct committed_offset *row)
 {
     const struct image_topic *topic = image_find_topic(img, row->topic);
+    const char *setting = config_name(CONFIG_OFFSETS_RETENTION_MIN);
     if (row->expire_time_ms >= 0 || image_find_partition(topic, row->partition) == NULL ||
-        !slice_is_null(
-            config_set_text(gs->parts.config, config_name(CONFIG_OFFSETS_RETENTION_MIN))))
+        !slice_is_null(config_set_text(gs->parts.config, setting)))
         return false;
     const struct log_bound *log = log_bounds_get(&gs->expiry->bounds, topic->id, row->partition);
     return log->start_offset < 0 || log->end_offset < 0 ||

@@ -1,6 +1,6 @@
 /*
  * Sessions are not stored, so they would begin anew whenever a group is read. A broker that is
- * fenced every few seconds loses its slots and gets them back, and would keep dead members for ever.
+ * fenced every few seconds loses its slots and gets them back, and would never drop a member.
  *
  * So sessions go on where they were, if a slot was away for less time than it had been here. A live
  * member soon reaches the broker that has its group most of the time. It may never speak to one

@@ -17,7 +17,7 @@ static enum error_code sync_check(const struct group_classic *g, const struct gr
         return ERR_ILLEGAL_GENERATION;
     if (!slice_is_null(in->protocol_type) && !slice_equal(in->protocol_type, g->protocol_type))
         return ERR_INCONSISTENT_GROUP_PROTOCOL;
-    /* This comes first, because a group that was a consumer group may have named another protocol. */
+    /* This comes first, because a former consumer group may have named another protocol. */
     if (g->state == GROUP_PREPARING_REBALANCE)
         return ERR_REBALANCE_IN_PROGRESS;
     if (!slice_is_null(in->protocol_name) && !slice_equal(in->protocol_name, g->protocol_name))

@@ -257,7 +257,8 @@ def test_a_streams_member_is_described_as_it_is(cluster):
     members.join("second")
     until(lambda: members.beat("again") and members.counts("again")[0] == 1)
     (member,) = (m for m in streams_described(cluster)["members"] if m["member_id"] == "again")
-    assert (streams_groups.count(member["assignment"]["active_tasks"]), member["rack_id"]) == (2, None)
+    assert streams_groups.count(member["assignment"]["active_tasks"]) == 2
+    assert member["rack_id"] is None
 
 
 def test_a_static_consumer_that_comes_back_in_another_rack_is_assigned_anew(cluster):
