@@ -273,3 +273,15 @@ def streams_group_describe(side, version):
 def streams_group_topology_description_update(side, version):
     yield side.at_coordinator("g", "StreamsGroupTopologyDescriptionUpdate", version, group_id="g",
                               member_id="m")
+
+
+@newest(HEARTBEAT)
+def streams_topology_that_changes(side, version):
+    g = Group(side, version, lambda _, source: [subtopology(0, [source, "z"], joined=True)])
+    yield g.join("a")["error_code"]
+    g.subtopologies[0]["copartition_groups"][0]["source_topics"].reverse()
+    yield g.join("b")["error_code"]
+    for member in "ab":
+        g.beat(member, -1)
+    g.subtopologies = plain(None, g.topic)
+    yield g.join("c")["error_code"]

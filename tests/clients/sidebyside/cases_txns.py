@@ -1,7 +1,7 @@
 """Transactions, from InitProducerId to the markers, and the APIs that describe them."""
 import time
 
-from cases_admin import versions
+from cases_admin import newest, versions
 from cases_groups import Member, topic_id
 from compare import by
 from raw.records import TRANSACTIONAL, batch
@@ -254,4 +254,16 @@ def describe_transactional_producers(side, version):
         active["producer_id"] = active["producer_id"] == producer.id
         active["last_timestamp"] = active["last_timestamp"] > 0
     yield answer
+    producer.end()
+
+
+@newest("ListOffsets")
+def list_offsets_as_a_replica(side, version):
+    topic, producer = side.topic(replicas=((1,),)), Producer(side)
+    producer.add(topic, 0)
+    producer.produce(topic)
+    for replica in (-1, 0):
+        answer = side.call(1, "ListOffsets", version, replica_id=replica, isolation_level=1,
+                           topics=[{"name": topic, "partitions": [{"timestamp": -1}]}])
+        yield answer["topics"][0]["partitions"][0]["offset"]
     producer.end()

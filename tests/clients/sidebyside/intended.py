@@ -54,6 +54,10 @@ INTENDED = [
     r"^streams_group_heartbeat step 8: answer\.\w+_tasks: \d, in Kafka None",
     # A static member may join again under its own member id. Kafka's error is fatal for clients.
     r"^static_members step 3: ",
+    # The order of the topics in a join does not count, and an empty group takes a new topology.
+    r"^streams_topology_that_changes step [12]: answer: 0, in Kafka 42",
+    # No follower sends ListOffsets, so nobody is told of records that are not committed.
+    r"^list_offsets_as_a_replica step 1: answer: 0, in Kafka 1",
     # A missing feature cannot be enabled (kraft.version). A feature that is always on cannot be
     # disabled (eligible.leader.replicas.version).
     r"what_is_served step 1: answer\[0\].min_version: 1, in Kafka 0",
