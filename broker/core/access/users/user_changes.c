@@ -4,6 +4,8 @@
 #include "broker/core/access/users/scram_keys.h"
 #include "proto/base/map.h"
 
+#define SALT_BYTES_MAX 1024 /* anybody who names the user is sent the salt */
+
 #define MECHANISMS 2 /* SCRAM_SHA_256 and SCRAM_SHA_512 */
 
 struct reader {
@@ -62,9 +64,10 @@ static void add_upsertion(struct reader *r, const struct alter_user_scram_creden
         refuse(c, ERR_UNACCEPTABLE_CREDENTIAL, "There must be 4096 to 16384 iterations");
         return;
     }
-    if (u->salt.size == 0 || u->salted_password.size != scram_hash_size(u->mechanism)) {
+    if (u->salt.size == 0 || u->salt.size > SALT_BYTES_MAX ||
+        u->salted_password.size != scram_hash_size(u->mechanism)) {
         refuse(c, ERR_UNACCEPTABLE_CREDENTIAL,
-               "The salt is empty, or the salted password has the wrong length");
+               "The salt is empty or too long, or the salted password has the wrong length");
         return;
     }
     struct scram_keys keys = scram_keys_of(u->mechanism, u->salted_password.data);

@@ -23,7 +23,9 @@ TEST(each_user_has_his_first_error_and_the_others_are_done)
     upsertion sets[] = {set("b", SCRAM_SHA_256, 4096),  set("", SCRAM_SHA_256, 4096),
                         set("c", SCRAM_SHA_256, 4096),  set("d", SCRAM_SHA_256, 4095),
                         set("e", SCRAM_SHA_256, 16385), set("f", SCRAM_SHA_256, 16384),
-                        set("g", SCRAM_SHA_512, 4096)};
+                        set("g", SCRAM_SHA_512, 4096),  set("h", SCRAM_SHA_256, 4096)};
+    static const uint8_t LONG_SALT[1025];
+    sets[7].salt = slice_of(LONG_SALT, sizeof(LONG_SALT));
     sets[6].salted_password.size = 32;
     static const enum error_code WANTED[] = {
         ERR_NONE, /* a */
@@ -34,9 +36,10 @@ TEST(each_user_has_his_first_error_and_the_others_are_done)
         ERR_UNACCEPTABLE_CREDENTIAL,
         ERR_NONE, /* f */
         ERR_UNACCEPTABLE_CREDENTIAL,
+        ERR_UNACCEPTABLE_CREDENTIAL,
     };
     struct alter_user_scram_credentials_request in = {
-        .deletions = gone, .deletions_count = 3, .upsertions = sets, .upsertions_count = 7};
+        .deletions = gone, .deletions_count = 3, .upsertions = sets, .upsertions_count = 8};
     struct arena arena;
     int32_t count;
     arena_init(&arena, 0);
