@@ -30,7 +30,7 @@ const char *trouble_kind_name(enum trouble_kind kind)
 {
     static const char *const names[TROUBLE_KINDS] = {
         "folder",  "syncs", "broker_port", "controller_port", "lookup",
-        "cluster", "fetch", "heartbeat",   "metadata_log"};
+        "cluster", "fetch", "heartbeat",   "metadata_log",    "compaction"};
     return (unsigned)kind < TROUBLE_KINDS ? names[kind] : "other";
 }
 

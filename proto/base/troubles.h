@@ -31,6 +31,7 @@ enum trouble_kind {
     TROUBLE_FETCH = 6,           /* the followers get no records from a peer */
     TROUBLE_HELLO = 7,           /* the controller takes no heartbeats */
     TROUBLE_METADATA_LOG = 8,    /* no write of that log ends, so the node's vote does not count */
+    TROUBLE_COMPACTION = 9,      /* logs in a folder are due, and their compaction fails */
     TROUBLE_KINDS
 };
 

@@ -1,4 +1,5 @@
-/* The thread for cleanup.policy=compact. */
+/* The thread for cleanup.policy=compact. In each round, every log that is due gets one turn, the
+ * dirtiest first. So a log that fails keeps no other one waiting. */
 #include "replication/replicas/cleaner.h"
 
 #include <errno.h>
@@ -8,6 +9,8 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/order.h"
+#include "proto/base/troubles.h"
 #include "replication/log/cleanup/age_clock.h"
 #include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_purges.h"
@@ -58,31 +61,43 @@ static bool may_purge(const struct cleaner *cleaner, struct replica *r) HOLDS(r-
            partition_may_purge(r->partition, clock_monotonic_ms(), cleaner->replica_wait_ms);
 }
 
-struct choice {
-    const struct cleaner *cleaner;
-    int64_t now_ms;          /* time of age_clock.h, which decides the age of tombstones */
-    struct replica *replica; /* with a reference; NULL: nothing is due */
-    double ratio;
+/* A log that is due, or would be without its damage. */
+struct turn {
+    struct replica_key key;
+    int clean_permille;
+    int error;         /* -errno of its last compaction; 0: none */
+    int64_t failed_ms; /* monotonic clock */
 };
+
+struct round {
+    const struct cleaner *cleaner;
+    int64_t now_ms; /* time of age_clock.h, which decides the age of tombstones */
+    VEC(struct turn) turns;
+};
+
+ORDER_BY(dirtiest_first, struct turn, clean_permille)
+
+/* Returns -1 if the log is not due. */
+static double dirty_ratio(struct replica *r, int64_t now_ms) HOLDS(r->lock)
+{
+    struct log *log = moves(r) ? NULL : replica_log(r);
+    return log != NULL ? log_dirty_ratio(log, now_ms, partition_compactable_end(r->partition)) : -1;
+}
 
 static void consider(void *arg, struct replica *r)
 {
-    struct choice *choice = arg;
+    struct round *round = arg;
     if (replica_log_dir(ENTRY(r))->compacts)
         return;
     mutex_lock(&r->lock);
-    (void)may_purge(choice->cleaner, r); /* it notes since when a replica is down */
-    struct log *log = moves(r) ? NULL : replica_log(r);
-    double ratio =
-        log != NULL ? log_dirty_ratio(log, choice->now_ms, partition_compactable_end(r->partition))
-                    : -1;
+    (void)may_purge(round->cleaner, r); /* it notes since when a replica is down */
+    double ratio = dirty_ratio(r, round->now_ms);
+    bool damaged = replica_log(r) != NULL && log_is_uncleanable(replica_log(r));
     mutex_unlock(&r->lock);
-    if (ratio < 0 || ratio <= choice->ratio)
-        return;
-    replica_unref(choice->replica);
-    atomic_fetch_add(&ENTRY(r)->refs, 1);
-    choice->replica = r;
-    choice->ratio = ratio;
+    if (ratio >= 0 || damaged)
+        vec_push(&round->turns,
+                 ((struct turn){replica_key(r->topic_id, r->index), (int)(1000 * (1 - ratio)),
+                                .error = damaged ? -EBADMSG : 0}));
 }
 
 /* Returns 0, or -EIO if the disk failed. */
@@ -135,11 +150,10 @@ static int compact_replica(struct cleaner *cleaner, struct replica *r, int64_t n
                                       .arg = &work};
     int64_t started_ms = clock_monotonic_ms();
     mutex_lock(&r->lock);
-    struct log *log = moves(r) ? NULL : replica_log(r);
     options.keeps_tombstones = !may_purge(cleaner, r);
-    if (log != NULL)
-        work.compaction =
-            compaction_begin(log, &options, now_ms, partition_compactable_end(r->partition));
+    if (dirty_ratio(r, now_ms) >= 0)
+        work.compaction = compaction_begin(replica_log(r), &options, now_ms,
+                                           partition_compactable_end(r->partition));
     mutex_unlock(&r->lock);
     if (work.compaction == NULL)
         return -ECANCELED;
@@ -175,7 +189,7 @@ static void job_run(void *arg)
     free(job);
 }
 
-/* Takes over the reference. Returns 0 if the next log may follow at once. */
+/* Takes over the reference. Returns as compact_replica(); -ECANCELED if the disk hangs. */
 static int job_await(struct cleaner *cleaner, struct replica *r, int64_t now_ms)
 {
     struct log_dir *dir = replica_log_dir(ENTRY(r));
@@ -185,23 +199,105 @@ static int job_await(struct cleaner *cleaner, struct replica *r, int64_t now_ms)
     work_queue_add(dir->cleaner, job_run, job);
     while (dir->compacts && meter_read(&dir->disk.meter, clock_monotonic_us()).stalled_ms < HUNG_MS)
         (void)rest_for(&cleaner->working, LOOK_MS);
-    return dir->compacts ? 0 : cleaner->result;
+    return dir->compacts ? -ECANCELED : cleaner->result;
+}
+
+/* Returns whether the log was compacted. One that has failed waits for the backoff. */
+static bool turn_take(struct cleaner *cleaner, struct turn *turn)
+{
+    if (turn->error != 0 && clock_monotonic_ms() - turn->failed_ms < cleaner->backoff_ms)
+        return false;
+    struct age age = replicas_age(cleaner->replicas);
+    struct replica *r = replicas_find(cleaner->replicas, turn->key.topic_id, turn->key.index);
+    if (r == NULL || !age.expires || replica_log_dir(ENTRY(r))->compacts || cleaner->stopping) {
+        replica_unref(r);
+        return false;
+    }
+    int err = job_await(cleaner, r, age.ms);
+    if (err != -ECANCELED)
+        *turn = (struct turn){turn->key, .error = err, .failed_ms = clock_monotonic_ms()};
+    return err == 0;
+}
+
+static void failures_inherit(struct round *round, const struct round *before)
+{
+    struct map failed = {0};
+    FOR_EACH (old, before->turns.items, before->turns.count)
+        if (old->error != 0 && old->error != -EBADMSG)
+            map_put(&failed, MAP_KEY(old->key), old);
+    FOR_EACH (turn, round->turns.items, round->turns.count) {
+        const struct turn *old = map_find(&failed, MAP_KEY(turn->key));
+        if (old != NULL && turn->error == 0) {
+            turn->error = old->error;
+            turn->failed_ms = old->failed_ms;
+        }
+    }
+    map_deinit(&failed);
+}
+
+static const char *failure_text(int error)
+{
+    if (error == -ENOSPC)
+        return "the disk has too little room for a new segment";
+    if (error == -ENOBUFS)
+        return "one batch has more keys than fit into log.cleaner.dedupe.buffer.size";
+    return error == -EBADMSG ? "a batch is damaged" : strerror(-error);
+}
+
+/* Names the dirtiest log of this folder that fails, and counts the others. */
+static void failures_tell(const struct round *round, const struct log_dir *dir)
+{
+    struct replicas *rs = dir->owner;
+    struct buffer text = {0};
+    int count = 0;
+    FOR_EACH (turn, round->turns.items, round->turns.count) {
+        struct replica *r =
+            turn->error != 0 ? replicas_find(rs, turn->key.topic_id, turn->key.index) : NULL;
+        if (r != NULL && replica_log_dir(ENTRY(r)) == dir && count++ == 0)
+            buffer_printf(&text, SLICE_FMT "-%d waits, because %s", SLICE_ARG(r->topic), r->index,
+                          failure_text(turn->error));
+        replica_unref(r);
+    }
+    if (count > 1)
+        buffer_printf(&text, "; partitions that wait: %d", count);
+    buffer_append(&text, "", 1);
+    if (count > 0)
+        troubles_set(rs->options.troubles, TROUBLE_COMPACTION, -1, dir->path, (char *)text.data);
+    else
+        troubles_clear(rs->options.troubles, TROUBLE_COMPACTION, -1, dir->path);
+    buffer_deinit(&text);
+}
+
+/* Replaces `last` with the next round. Returns whether any log was compacted. */
+static bool round_run(struct cleaner *cleaner, struct round *last)
+{
+    struct replicas *rs = cleaner->replicas;
+    struct age age = replicas_age(rs);
+    struct round round = {.cleaner = cleaner, .now_ms = age.ms};
+    bool any = false;
+    if (age.expires)
+        replicas_each(rs, consider, &round);
+    vec_sort(&round.turns, dirtiest_first);
+    failures_inherit(&round, last);
+    FOR_EACH (turn, round.turns.items, round.turns.count)
+        any = turn_take(cleaner, turn) || any;
+    FOR_EACH (dir, rs->dirs, rs->dirs_count)
+        failures_tell(&round, dir);
+    vec_deinit(&last->turns);
+    *last = round;
+    return any;
 }
 
 static void cleaner_run(void *arg)
 {
     struct cleaner *cleaner = arg;
+    struct round last = {0};
     bool stop = rest_for(&cleaner->rest, atomic_load(&cleaner->backoff_ms));
-    while (!stop) {
-        struct age age = replicas_age(cleaner->replicas);
-        int64_t now_ms = age.ms;
-        struct choice choice = {.cleaner = cleaner, .now_ms = now_ms, .ratio = -1};
-        if (age.expires)
-            replicas_each(cleaner->replicas, consider, &choice);
-        int err = choice.replica != NULL ? job_await(cleaner, choice.replica, now_ms) : -ENOENT;
-        stop = err != 0 ? rest_for(&cleaner->rest, atomic_load(&cleaner->backoff_ms))
-                        : atomic_load(&cleaner->stopping);
-    }
+    while (!stop)
+        stop = round_run(cleaner, &last)
+                   ? atomic_load(&cleaner->stopping)
+                   : rest_for(&cleaner->rest, atomic_load(&cleaner->backoff_ms));
+    vec_deinit(&last.turns);
 }
 
 static void options_take(struct cleaner *cleaner, const struct cleaner_options *options)

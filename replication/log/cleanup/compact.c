@@ -19,6 +19,9 @@
 /* As in Kafka's map, so that a buffer of the same size takes as many keys. */
 #define SLOT_SIZE     24
 #define OFFSETS_A_LOG INT32_MAX
+/* A new segment leaves this much of the disk to appends, or half of what was free if that is less:
+ * on a disk that is nearly full, a compaction may be what makes room. */
+#define SPARED_BYTES (64 << 20)
 
 /* A closed segment, as it was when the round was planned. */
 struct part {
@@ -45,6 +48,7 @@ struct compaction {
     struct compact_stats stats;
     size_t group_begin, group_end; /* the parts that are being cleaned or swapped */
     struct segment *cleaned;       /* the group's new segment */
+    int64_t spared_bytes;          /* of the disk, while it is written */
     bool changed;                  /* it differs from the group */
     struct buffer chunk, out;
     int64_t paced_rate, paced_from_us, paced_bytes; /* since the rate has changed */
@@ -97,6 +101,11 @@ double log_dirty_ratio(struct log *log, int64_t now_ms, int64_t high_watermark)
     double ratio = (double)dirty / (double)total;
     bool late = oldest_ms != INT64_MAX && now_ms - oldest_ms > log->config.max_compaction_lag_ms;
     return late || ratio > log->config.min_cleanable_dirty_ratio ? ratio : -1;
+}
+
+bool log_is_uncleanable(const struct log *log)
+{
+    return log->uncleanable && log->config.compact_enabled;
 }
 
 /* A producer's last committed batch stays, because later ones may be truncated. */
@@ -167,6 +176,13 @@ static bool must_stop(const struct compaction *c)
     return c->options.stop != NULL && c->options.stop(c->options.arg);
 }
 
+/* Whether the new segment has to go, so that appends are not refused. */
+static bool lacks_room(const struct compaction *c)
+{
+    int64_t free_bytes = c->cleaned != NULL ? c->fs->free_bytes(c->fs->arg, c->dir) : -1;
+    return free_bytes >= 0 && free_bytes - (int64_t)c->out.size < c->spared_bytes;
+}
+
 /* Pauses so that no more than the allowed bytes per second are read and written. */
 static void throttle(struct compaction *c)
 {
@@ -223,7 +239,7 @@ static int each_batch(struct compaction *c, const struct part *part, batch_step 
     if (err != 0)
         return err;
     while (err == 0 && position < part->size) {
-        err = must_stop(c) ? -ECANCELED : read_chunk(c, part, position);
+        err = must_stop(c) ? -ECANCELED : lacks_room(c) ? -ENOSPC : read_chunk(c, part, position);
         struct slice batch, rest = buffer_slice(&c->chunk);
         struct batch_header h;
         int found = 0;
@@ -335,6 +351,8 @@ static int write_out(struct compaction *c)
     int cut_error;
     if (rest.size == 0)
         return 0;
+    if (lacks_room(c))
+        return -ENOSPC;
     int err = segment_write(c->cleaned, rest.data, rest.size, &cut_error);
     while (err == 0 && batch_next(&rest, &batch, &h) > 0)
         err = segment_note(c->cleaned, &h, c->cleaned->size, c->config.index_interval_bytes);
@@ -372,6 +390,7 @@ static int clean_group(struct compaction *c)
     int err = segment_remove(c->cleaned); /* left by a round that failed */
     if (err == 0)
         err = segment_create(c->cleaned);
+    c->spared_bytes = MIN(c->fs->free_bytes(c->fs->arg, c->dir) / 2, (int64_t)SPARED_BYTES);
     c->changed = c->group_end - c->group_begin > 1;
     c->filter.purged_end_offset = 0;
     c->filter.keep_end_offset = c->parts.items[c->group_end - 1].end_offset;

@@ -56,6 +56,9 @@ struct compact_stats {
  * held. */
 double log_dirty_ratio(struct log *log, int64_t now_ms, int64_t high_watermark);
 
+/* Whether the log is not compacted because a round has found damage. The lock is held. */
+bool log_is_uncleanable(const struct log *log);
+
 /* Plans a round, whatever the ratio is. A log has one round at a time. Returns NULL if there is
  * nothing to do; otherwise the caller passes the result to compaction_end(). The lock is held. */
 struct compaction *compaction_begin(struct log *log, const struct compact_options *options,
@@ -64,7 +67,7 @@ struct compaction *compaction_begin(struct log *log, const struct compact_option
  * -errno. */
 int compaction_map(struct compaction *c) MUST_CHECK;
 /* Writes the next group's new segment, without the lock. Returns 1 if it should be swapped in now,
- * 0 if no group is left, or -errno. */
+ * 0 if no group is left, or -errno. It ends with -ENOSPC before the disk is full. */
 int compaction_clean(struct compaction *c) MUST_CHECK;
 /* Swaps the new segment in. `log` is open. The lock is held, but may be released during the syncs,
  * for appends, reads and flushes. ERR_NONE is also returned if the
