@@ -338,8 +338,8 @@ static const struct option MIRROR_CREATE[] = {
     {'r', "replicas", "COUNT", "of new topics (default: as at the source)"},
     {0, "rate", "BYTES", "copy at most so many bytes per second and broker"},
     {0, "keep-longer", NULL, "keep records that the source deletes, by the retention here"},
-    {0, "consistent", NULL, "keep a point for failover --consistent; the source is Millrace"},
-    {0, "no-consistent", NULL, "keep no such point (the default)"},
+    {0, "consistent", NULL, "keep a failover point (the default if the source is Millrace)"},
+    {0, "no-consistent", NULL, "keep no such point"},
     {0}};
 /* `mirror failback` skips the first. */
 static const struct option MIRROR_REVERSE[] = {
@@ -350,12 +350,13 @@ static const struct option MIRROR_REVERSE[] = {
     {0, "topics", "REGEX,...", "only topics whose whole name matches"},
     {0, "groups", "REGEX,...", "only groups whose whole name matches"},
     {0, "without", "WHAT,...", "leave out groups, queues, settings, acls, quotas, users, schemas"},
-    {0, "consistent", NULL, "keep a point for failover --consistent"},
+    {0, "consistent", NULL, "keep a failover point, also if the former mirror did not"},
     {0, "dry-run", NULL, "only say what would be given up"},
     {'y', "yes", NULL, "do not ask for confirmation"},
     {0}};
 static const struct option MIRROR_FAILOVER[] = {
-    {0, "consistent", NULL, "go back to a point where no transaction is torn"},
+    {0, "accept", "torn-transactions", "take all that was copied, also parts of transactions"},
+    {0, "consistent", NULL, "go back to a point where no transaction is torn (the default)"},
     {0, "max-age", "MS", "of that point when the source was lost (default: 60000)"},
     {0, "dry-run", NULL, "only say what would be given up"},
     {'y', "yes", NULL, "do not ask for confirmation"},
@@ -693,7 +694,7 @@ const struct cli_command COMMAND_TABLE[] = {
      run_mirror_back, CONNECTED},
     {"mirror", "failover", "MIRROR [TOPIC ...]", 1, MANY, MIRROR_FAILOVER,
      "Takes writes here at once, without the source.\n"
-     "What was not copied is missing. See docs/two-sites.md.",
+     "It goes back to a point where no transaction is torn. See docs/two-sites.md.",
      run_mirror_failover, CONNECTED},
     {"mirror", "failback", "MIRROR", 1, 1, MIRROR_REVERSE + 1,
      "Lets this cluster follow the one that has taken over from it.\n"

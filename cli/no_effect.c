@@ -26,7 +26,7 @@ static const struct rule {
     {"acl", "prefix", "cluster", "topic group transactional-id"},
     {"move", "timeout keep-throttle", NULL, "wait cancel"},
     {"mirror", "from", "from-source", NULL},
-    {"mirror", "max-age", NULL, "consistent"},
+    {"mirror", "max-age", "accept", NULL},
     {"mirror", "replace", NULL, "from from-source"},
     {"restore", "uncut-compacted", "uncut", NULL},
     {"dump", "bootstrap-server tls ca cert key user", NULL, NULL},

@@ -68,7 +68,7 @@ int run_mirror_create(struct cluster *c, const struct args *a)
                                  "as basic.auth.user.info");
     if (arg(a, "no-consistent") != NULL && arg(a, "consistent") != NULL)
         return say(STATUS_USAGE, "give either --consistent or --no-consistent");
-    if (arg(a, "no-consistent") != NULL && sets)
+    if (arg(a, "no-consistent") != NULL)
         in.settings[in.settings_count++] =
             (struct alter_mirror_setting){SLICE("consistent"), SLICE_NULL};
     if (slice_is_null(in.source) && (!sets || in.settings_count == 0))
@@ -282,7 +282,12 @@ int run_mirror_failover(struct cluster *c, const struct args *a)
 {
     struct alter_mirror_request in = request_of(c, a);
     struct alter_mirror_response told = {0};
-    if (arg(a, "consistent") != NULL)
+    const char *accepted = arg(a, "accept");
+    if (accepted != NULL && strcmp(accepted, "torn-transactions") != 0)
+        return say(STATUS_USAGE, "--accept takes only torn-transactions here");
+    if (accepted != NULL && arg(a, "consistent") != NULL)
+        return say(STATUS_USAGE, "give either --consistent or --accept torn-transactions");
+    if (accepted == NULL)
         in.action = SLICE("failover-consistent");
     int64_t age_ms = 0;
     int status = arg_number(a, "max-age", 1, INT32_MAX, &age_ms);

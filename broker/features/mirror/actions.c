@@ -117,7 +117,7 @@ static struct image_resource *suppose(struct action *a)
     struct image_resource *r = TASK_ARRAY(task, struct image_resource, 1);
     *r = (struct image_resource){
         RESOURCE_MIRROR, task->name,
-        TASK_ARRAY(task, struct image_config, old_count + in->settings_count + 3), old_count};
+        TASK_ARRAY(task, struct image_config, old_count + in->settings_count + 4), old_count};
     if (old_count > 0)
         memcpy(r->configs, task->mirror->configs, sizeof(*r->configs) * (size_t)old_count);
     FOR_EACH (s, in->settings, in->settings_count) {
@@ -154,6 +154,29 @@ static bool compare(struct action *a)
     return true;
 }
 
+/* Unless the request says otherwise, a mirror keeps a failover point if its source can give one:
+ * Millrace does, for a user who may ask. Returns false after a problem. */
+static bool point_choose(struct action *a, struct image_resource *mirror)
+{
+    struct slice generation;
+    FOR_EACH (s, a->in->settings, a->in->settings_count)
+        if (slice_equals_text(s->name, MIRROR_CONSISTENT))
+            return true;
+    if (!generation_ask(a->task, &generation))
+        return false;
+    if (slice_is_null(generation))
+        return true;
+    const struct mirror_facts_response *facts =
+        task_try(a->task, SOURCE_ANY, API_MIRROR_FACTS,
+                 &(struct mirror_facts_request){.wants_ending = true}, "its transactions");
+    if (facts != NULL && facts->error_code == ERR_CLUSTER_AUTHORIZATION_FAILED)
+        task_note(a->task, "This mirror keeps no failover point, because its user lacks ALTER on "
+                           "the source. Grant that, and run millrace mirror set --consistent.");
+    else
+        mirror_setting_put(mirror, SLICE(MIRROR_CONSISTENT), SLICE("true"));
+    return true;
+}
+
 /* From CREATE_MIRROR on, problems are only reported. The controller tries again. */
 static bool create(struct action *a)
 {
@@ -162,7 +185,7 @@ static bool create(struct action *a)
     const struct metadata_response *m = mirror != NULL ? check_source(task) : NULL;
     if (m == NULL || !slice_is_null(task_first_problem(task)))
         return false;
-    if (!mirror_create(task, mirror, m->cluster_id))
+    if (!point_choose(a, mirror) || !mirror_create(task, mirror, m->cluster_id))
         return false;
     int32_t ignored;
     if (acls_copy(task, &ignored) && task_refresh(task))
@@ -505,12 +528,12 @@ static const struct {
                {"users", users, EXISTS, true},
                {"source-users", users_of_source, EXISTS, true},
                {"failover", failover, EITHER, true},
-               {"failover-consistent", failover_consistent, EXISTS, true},
+               {"failover-consistent", failover_consistent, EITHER, true},
                {"failback", failback, EITHER, true},
                {"reverse", reverse, EITHER, true},
                {"resume-dry-run", resume, EXISTS, false},
                {"failover-dry-run", failover, EITHER, false},
-               {"failover-consistent-dry-run", failover_consistent, EXISTS, false},
+               {"failover-consistent-dry-run", failover_consistent, EITHER, false},
                {"failback-dry-run", failback, EITHER, false},
                {"reverse-dry-run", reverse, EITHER, false}};
 

@@ -173,7 +173,7 @@ def twins(make):
     begin(producer, "failed", "open")
     here.run("mirror", "create", "twin", "--source", source.bootstrap())
     await_copy(here, "failed", source=source)
-    here.run("mirror", "failover", "twin", "failed", "--yes")
+    here.run("mirror", "failover", "twin", "failed", "--accept=torn-transactions", "--yes")
     producer.abort_transaction(60)
     here.run("mirror", "promote", "twin", "--yes")
     return here

@@ -120,7 +120,7 @@ def test_a_topic_is_copied_although_another_one_is_promoted(here, kafka):
     for topic in "late-a", "late-b":
         kafka.create(topic)
     here.begin("late", "--without", "groups")
-    here.mirror("failover", "late", "late-a", "--yes")
+    here.mirror("failover", "late", "late-a", "--accept=torn-transactions", "--yes")
     kafka.create("late-c")
     kafka.send("late-c", ["late"])
     until(lambda: "late-c" in here.states("late"))  # a round has noted the promotion

@@ -87,7 +87,7 @@ def test_options_pass_every_change_of_sides(sites):
                 "--without", "quotas")
     east.mirror("reverse", "--yes")
     assert options <= set(east.mirror("status", status=None).split())
-    east.mirror("failover", "--yes")
+    east.mirror("failover", "--accept=torn-transactions", "--yes")
     assert "Run millrace mirror failback there" in east.mirror("failback", "--yes", status=1)
     west.mirror("failback", "--yes")
     assert options <= set(west.mirror("status", status=None).split())
@@ -170,7 +170,7 @@ def test_after_a_failover_no_group_waits_and_a_second_writer_is_reported(sites):
     until(lambda: west.committed("readers", "orders").offset == 5)
     east.cluster.pause(1)
     try:
-        west.mirror("failover", "--yes")
+        west.mirror("failover", "--accept=torn-transactions", "--yes")
         with west.cluster.connect(1) as conn:
             assert LOADING not in [groups.join_group(conn, it).error for it in ("readers", "new")]
     finally:
@@ -209,7 +209,7 @@ def restored(sites, tmp_path):
 
 def test_a_restored_site_gets_its_records_back_from_its_copy(restored):
     east, west = restored
-    west.mirror("failover", "--yes")
+    west.mirror("failover", "--accept=torn-transactions", "--yes")
     assert "has 15 offsets that the other cluster never got" in east.mirror("failback", "--yes")
     east.await_values("orders", range(20))
     until(lambda: east.acls("bob") == [])
@@ -238,7 +238,7 @@ def test_tiers_pass_a_failover_and_the_failback(sites):
         assert west.settings(topic)["remote.storage.enable"] == "true"
         for site in sites:
             site.tier.await_only_in_store(topic, 5)
-    west.mirror("failover", "--yes")
+    west.mirror("failover", "--accept=torn-transactions", "--yes")
     west.set("even", "local.retention.ms", "3600000")
     west.set("even", "remote.copy.lag.ms", "0")
     east.send("ahead", ["only-in-east"])
@@ -279,7 +279,7 @@ def test_members_from_before_a_failback_do_not_keep_their_groups_from_following(
     Queue(east.cluster, "workers", topic="orders", start=8)
     west.mirror("create")
     until(lambda: west.queue_starts("workers") and places(west) == [8, 8, 8], 60)
-    west.mirror("failover", "--yes")
+    west.mirror("failover", "--accept=torn-transactions", "--yes")
     for group in "classic", "consumer":
         west.commit(group, "orders", 3)
     Queue(west.cluster, "workers", topic="orders", start=3)
@@ -304,7 +304,7 @@ def test_a_failover_of_one_topic_lets_its_groups_in_while_the_source_is_silent(s
     until(lambda: west.queue_starts("workers") == [4])
     east.cluster.pause(1)
     try:
-        west.mirror("failover", "orders", "--yes")
+        west.mirror("failover", "orders", "--accept=torn-transactions", "--yes")
         with west.cluster.connect(1) as conn:
             until(lambda: groups.join_group(conn, "readers").error != LOADING)
         assert west.work("workers", "orders", 6) == [*"456789"]
@@ -334,7 +334,7 @@ def test_a_reversal_deletes_old_records_that_the_other_site_lacks_only_if_told(s
     east, west = sites
     west.mirror("create")
     west.await_values("orders", range(10))
-    west.mirror("failover", "--yes")
+    west.mirror("failover", "--accept=torn-transactions", "--yes")
     with east.cluster.connect(1) as conn:  # as its retention does after a long outage
         assert api.delete_records(conn, "orders", 6) == (6, 0)
     east.mirror("failback", "--yes")
@@ -397,7 +397,7 @@ def test_a_transaction_that_a_failback_leaves_open_ends_as_the_manual_says(sites
     assert east.send("orders", "ab") == east.send("orders", "c") == []
     west.mirror("resume", "orders", "--from", "0:13", "--yes")
     until(lambda: end(west, 1) == 14)  # it has aborted the transaction at offset 12
-    west.mirror("failover", "--yes")
+    west.mirror("failover", "--accept=torn-transactions", "--yes")
     producer.commit_transaction(60)
     with west.cluster.connect(1) as conn:
         assert api.delete_records(conn, "orders", 2) == (2, 0)
@@ -417,7 +417,7 @@ def test_a_failback_deletes_a_queue_that_the_other_site_lacks_only_if_told(sites
     east, west = sites
     west.mirror("create")
     west.await_values("orders", range(10))
-    west.mirror("failover", "--yes")
+    west.mirror("failover", "--accept=torn-transactions", "--yes")
     Queue(east.cluster, "workers", topic="orders", start=4)
     said = east.mirror("failback", "--yes", status=1)
     assert "workers has up to 6 jobs" in said and "--accept queues:workers:orders" in said
@@ -443,7 +443,7 @@ def test_jobs_that_are_redriven_at_the_source_are_not_skipped_in_silence(sites):
     lost = "workers has up to 10 jobs of topic orders"
     assert lost in east.mirror("reverse", "--yes", status=1)
     assert lost in west.mirror("verify", status=1) and lost in west.doctor()
-    assert lost in west.mirror("failover", "--dry-run")
+    assert lost in west.mirror("failover", "--accept=torn-transactions", "--dry-run")
     west.run("queue", "reset", "workers", "--to", 0, "--yes")
     east.mirror("reverse", "--yes")
     assert west.work("workers", "orders", 10) == [*"0123456789"]
@@ -486,7 +486,8 @@ def test_nothing_of_a_topic_passes_to_another_one_of_its_name(sites):
 
     assert "--accept topics:orders" in east.mirror(
         "reverse", "--dry-run", "--accept", "offsets,queues,settings", status=1)
-    assert "not known what topic orders lacks" in west.mirror("failover", "--yes")
+    assert "not known what topic orders lacks" in west.mirror(
+        "failover", "--accept=torn-transactions", "--yes")
     west.said("Both clusters take writes to topic orders")
     assert "orders has up to 20 offsets that only this" in east.mirror("failback", "-y", status=1)
     assert east.values("orders") == [*"x" * 20]
@@ -494,3 +495,32 @@ def test_nothing_of_a_topic_passes_to_another_one_of_its_name(sites):
     east.await_values("orders", range(10))
     east.run("topic", "undelete", "orders", "--as", "former")
     east.await_values("former", "x" * 20)
+
+
+def test_a_failover_without_options_tears_no_transaction(sites):
+    east, west = sites
+    east.create("invoices")
+    west.mirror("create")
+    west.await_point("first", "orders")
+    west.mirror("pause", "invoices")
+    producer = east.transactional("shop")
+    moves.begin(producer, "orders", "paid")
+    producer.produce("invoices", "invoice")
+    producer.commit_transaction(30)
+    west.await_values("orders", [*range(10), "paid"])
+    east.cluster.kill(1)
+    assert "orders goes back by 2 offsets" in west.mirror("failover", "--yes")
+    assert west.send("orders", ["later"]) == []
+    west.await_values("orders", [*range(10), "later"])
+
+
+def test_a_failover_without_a_point_needs_the_flag(sites):
+    east, west = sites
+    west.mirror("create", "--no-consistent")
+    west.await_values("orders", range(10))
+    east.cluster.kill(1)
+    assert "--accept torn-transactions" in west.mirror("failover", "--yes", status=1)
+    west.mirror("failover", "--accept", "torn", "--yes", status=2)
+    assert west.states("east") == {"orders": "following"}
+    west.mirror("failover", "--accept", "torn-transactions", "--yes")
+    assert west.send("orders", ["later"]) == []

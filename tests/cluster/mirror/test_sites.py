@@ -29,14 +29,14 @@ class Site(moves.Side):
         return self.run("mirror", verb, name, "--source", other.bootstrap(), "--topics",
                         f"{name}.*", "--groups", f"{name}.*", "--yes", *words, **options)
 
-    def as_written(self, heading, name, other):
+    def as_written(self, heading, name, other, *more, **options):
         """Runs the manual's first command there, for the mirror and the topics of this name."""
         words = manual.blocks("two-sites.md", heading)[0][0].split()[1:-2]
         words[2] = name
         if "--source" in words:
             words[words.index("--source") + 1] = other.bootstrap()
             words += ["--topics", f"{name}.*", "--groups", f"{name}.*"]
-        return self.run(*words)
+        return self.run(*words, *more, **options)
 
     def kinds(self, name):
         return set(self.states(name).values())
@@ -129,7 +129,7 @@ def test_a_reversal_cuts_nothing_and_is_undone_while_a_transaction_is_open(sites
     # East knows the transactional id, but not what it has done since.
     for name, active in ("seven", west), ("eight", east):
         if active is east:
-            east.run("mirror", "failover", "turn", "--yes")
+            east.run("mirror", "failover", "turn", "--accept=torn-transactions", "--yes")
         active.commit_one("turn", name)
         wanted.append(name)
         await_values(east, "turn", wanted)
@@ -141,7 +141,7 @@ def test_a_failover_aborts_what_is_open_and_the_failback_sets_the_rest_aside(sit
     east.send("over", ["copied"])
     producer = east.transactional("over")
     begin(producer, "over", "open")
-    west.follow(east, "over")
+    west.follow(east, "over", "--no-consistent")
     until(lambda: "open" in west.run("consume", "over", "-e", "-X",
                                      "isolation.level=read_uncommitted"))
     west.run("mirror", "pause", "over")
@@ -150,9 +150,8 @@ def test_a_failover_aborts_what_is_open_and_the_failback_sets_the_rest_aside(sit
     east.kill()
     west.cluster.kill(west.cluster.leader("over"))
 
-    assert "no consistent point" in west.run("mirror", "failover", "over", "--consistent", "--yes",
-                                             status=1)
-    west.as_written("Fail over", "over", east)
+    assert "no consistent point" in west.as_written("Fail over", "over", east, status=1)
+    west.as_written("Fail over", "over", east, "--accept", "torn-transactions")
     assert west.send("over", ["in-west"]) == []
     await_values(west, "over", ["copied", "in-west"])
     west.cluster.up_again()
@@ -188,7 +187,7 @@ def test_a_consistent_failover_tears_no_transaction_and_keeps_their_offsets(site
         seen = east.committed(names[0], "whole-in").offset
         until(lambda: west.committed(names[0], "whole-in").offset > seen)
         east.kill()
-    assert "goes back by" in west.run("mirror", "failover", "whole", "--consistent", "--yes")
+    assert "goes back by" in west.run("mirror", "failover", "whole", "--yes")
     for index in range(6):  # after this, each leader has committed its markers
         assert west.send("whole", ["in-west"], index) == []
     found = collections.Counter(west.values("whole"))
@@ -240,7 +239,7 @@ def test_a_failback_does_not_take_a_partition_without_a_leader_for_empty(sites):
     east, west = sites
     east.cluster.create_topic("blind", 1, 1)
     west.follow(east, "blind")
-    west.run("mirror", "failover", "blind", "--yes")
+    west.run("mirror", "failover", "blind", "--accept=torn-transactions", "--yes")
     assert east.send("blind", "abc") == []
     leader = east.cluster.leader("blind")
     east.cluster.stop(leader)

@@ -100,7 +100,7 @@ def test_no_id_comes_twice_and_a_lost_one_stays_readable(sites):
            east.r.register("top", avro(x="Low"), references=LOW)]
     east.cluster.kill(1)
     west.cluster.start(1)
-    west.mirror("failover", "--yes")
+    west.mirror("failover", "--accept=torn-transactions", "--yes")
     ids.append(west.r.register("low", avro("Other")))
     east.cluster.start(1)
     said = until(lambda: "Nothing was changed." in (
@@ -249,10 +249,10 @@ def test_ids_leap_only_with_the_failover_of_the_last_topic(make_cluster):
         west.other.create(topic)
     west.mirror("create")
     west.mirror("failover", "--consistent", "--yes", status=1)
-    west.mirror("failover", "a", "--yes")
+    west.mirror("failover", "a", "--accept=torn-transactions", "--yes")
     assert west.r.register("a", avro("A")) == 1
     for _ in range(2):
-        west.mirror("failover", "--yes")
+        west.mirror("failover", "--accept=torn-transactions", "--yes")
     assert 500_000 < west.r.register("b", avro("B")) < 1_000_000
 
 
@@ -266,7 +266,8 @@ def test_commands_say_first_what_is_given_up(sites):
     said = east.mirror("reverse", "--yes", "--timeout", 300, status=1)
     assert "In all, 0 offsets" in said and "--registry does not pass on" in said
     east.cluster.kill(1)
-    assert west.mirror("failover", "later", "--yes").count("--without schemas") == 1
+    said = west.mirror("failover", "later", "--accept=torn-transactions", "--yes")
+    assert said.count("--without schemas") == 1
     west.refuses()
     west.mirror("set", "--without", "schemas")
     assert west.r.register("mine", avro("Mine")) > 500_000

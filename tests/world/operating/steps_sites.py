@@ -109,7 +109,7 @@ def promote(w):
 
 
 def take_over(w, lost_topics):
-    w.copy.do("mirror", "failover", w.site.name, "-y")
+    w.copy.do("mirror", "failover", w.site.name, "--accept=torn-transactions", "-y")
     w.lost_topics = copy.deepcopy(lost_topics)
     turn(w)
     w.lost, w.copy = w.copy, None

@@ -137,7 +137,7 @@ class Following:
     def fail_over(self, is_consistent: bool, seen: dict[Name, int]) -> Failover:
         asked_at = time.monotonic()
         tries = commands.do(self.pair, self.pair.copy, "mirror", "failover", self.pair.active.name,
-                            *["--consistent"] * is_consistent, "-y")
+                            *["--accept=torn-transactions"] * (not is_consistent), "-y")
         return Failover("\n".join(each.text for each in tries), asked_at, seen)
 
     def mirror_ends(self) -> dict[Name, int]:

@@ -78,7 +78,7 @@ class Play:
         self.following.create_renewed(east)
         self._begin_shift(survey_all(east, self.plan))
         commands.do(self.pair, west, "mirror", "create", east.name, "--source", east.address(),
-                    *["--consistent"] * self.plan.is_consistent)
+                    *["--no-consistent"] * (not self.plan.is_consistent))
         self._await_well()
 
     def _begin_shift(self, base: Survey) -> None:

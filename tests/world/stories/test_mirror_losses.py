@@ -181,7 +181,7 @@ def test_a_failover_refuses_a_point_whose_records_the_source_has_lost(request, o
     kill(east)
     refusal = run(west, "mirror", "failover", "east", "--consistent", "--yes", status=1)
     assert "offsets 1 to 9 of topic in" in refusal
-    run(west, "mirror", "failover", "east", "--yes")
+    run(west, "mirror", "failover", "east", "--accept=torn-transactions", "--yes")
     assert committed(west) <= len(numbers_in(west, "in")) == 1 + others
 
 
@@ -376,7 +376,7 @@ def test_a_failback_reports_a_loss_in_a_partition_that_was_empty_at_the_failover
     create(east, "in")
     follow(west, east)
     kill(east)
-    run(west, "mirror", "failover", "east", "--yes")
+    run(west, "mirror", "failover", "east", "--accept=torn-transactions", "--yes")
     assert until(lambda: west.run("consume", "in", "-e").status == 0, 30, 0.5)
     send(west, "in", range(10))
     delete_below(west, 8)

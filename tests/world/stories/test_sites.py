@@ -137,7 +137,7 @@ def test_a_group_waits_for_its_offsets_if_a_failback_has_deleted_its_topic(reque
     those of a topic that only east has."""
     play = following(request, work=work, has_store=(True, True), tiered=(JOBS,))
     east, west = play.pair.sites
-    commands.do(play.pair, west, "mirror", "failover", "east", "-y")
+    commands.do(play.pair, west, "mirror", "failover", "east", "--accept=torn-transactions", "-y")
     time.sleep(8)  # east uploads what west lacks
     play.shift.halt(leaves=True)
     if reads_more:

@@ -238,12 +238,12 @@ static bool fail_over(struct mirror_task *task, const struct image_topic **topic
     size_t counted = task->findings.count;
     if (p.age_ms > (how.point_age_ms_max > 0 ? how.point_age_ms_max : POINT_AGE_MS_MAX) &&
         (p.losses.removed > 0 || p.losses.uncounted))
-        return task_problem(task,
-                            "The failover point was %lld ms old when the source last answered, and "
-                            "%s%lld copied offsets would be set aside. Fail over without "
-                            "--consistent, or allow that with --max-age.",
-                            (long long)p.age_ms, p.losses.uncounted ? "at least " : "",
-                            (long long)p.losses.removed);
+        return task_problem(
+            task,
+            "The failover point was %lld ms old when the source last answered, and "
+            "%s%lld copied offsets would be set aside. Allow that with --max-age. " TORN_HINT ".",
+            (long long)p.age_ms, p.losses.uncounted ? "at least " : "",
+            (long long)p.losses.removed);
     if (!schemas_before_failover(task, topics, count, how.dry))
         return false;
     if (how.dry)

@@ -326,8 +326,8 @@ const struct mirror_facts_response *failover_point_read(struct mirror_task *task
     if (point == NULL)
         task_problem(task,
                      "Mirror " SLICE_FMT
-                     " has no consistent point. It keeps one only with --consistent, "
-                     "while its source runs. Fail over without that option.",
+                     " has no consistent point, so a failover may tear transactions. " TORN_HINT
+                     ".",
                      SLICE_ARG(task->name));
     return point;
 }
@@ -349,12 +349,11 @@ static bool topic_check(struct mirror_task *task, const struct image_topic *topi
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         unchecked += kept[i] < 0;
         if (kept[i] >= 0 && kept[i] < ends[i].offset)
-            return task_problem(task,
-                                "The failover point needs offsets %lld to %lld of topic " SLICE_FMT
-                                ", partition %d, and this copy no longer has those records. Fail "
-                                "over without --consistent.",
-                                (long long)kept[i], (long long)ends[i].offset - 1,
-                                SLICE_ARG(topic->name), i);
+            return task_problem(
+                task,
+                "The failover point needs offsets %lld to %lld of topic " SLICE_FMT
+                ", partition %d, and this copy no longer has those records. " TORN_HINT ".",
+                (long long)kept[i], (long long)ends[i].offset - 1, SLICE_ARG(topic->name), i);
     }
     if (unchecked > 0)
         task_note(task,

@@ -25,6 +25,9 @@
 
 #include "broker/features/mirror/task/progress.h"
 
+/* How a failover does without a point. */
+#define TORN_HINT "To take all that was copied, add --accept torn-transactions"
+
 /* One round. `waiting` is a point whose records were not all here in the round before. */
 void failover_point_advance(struct mirror_task *task, struct buffer *waiting);
 
