@@ -47,6 +47,7 @@ struct returning {
     struct moment m;
     struct point_rows rows;
     struct create_topics_topic topic; /* as it will be */
+    bool retention_begins;            /* anew, when the topic is whole */
     struct uuid topic_id;
     VEC(struct part) parts;
     int status; /* of the last batches that were sent */
@@ -200,13 +201,29 @@ static void setting_add(struct create_topics_topic *t, struct slice name, struct
             (struct create_topics_config){.name = name, .value = value};
 }
 
+static struct slice now_text(struct returning *k)
+{
+    return arena_printf(&k->c->arena, "%lld", (long long)clock_wall_ms());
+}
+
+/* The records may have passed their retention since the backup. */
+static void retention_plan(struct returning *k)
+{
+    const struct create_topics_config *given = setting_find(&k->topic, SLICE("retention.ms"));
+    k->retention_begins = setting_find(&k->topic, SLICE(RETENTION_FROM_MS)) == NULL &&
+                          (given == NULL || !slice_equals_text(given->value, "-1"));
+    if (k->retention_begins)
+        setting_add(&k->topic, SLICE(RETENTION_FROM_MS), now_text(k));
+}
+
 static int topic_describe(struct returning *k, const struct args *a)
 {
     int64_t replicas = k->parts.items[0].r->log->replication_factor;
     if (point_file_topic(k->m.path, k->m.choice.topic, &k->c->arena, &k->rows) != 0)
         return say(STATUS_REFUSED, "%s", k->rows.reason);
-    int status = topic_configs_read(k->c, a, (int32_t)k->rows.list.count, &k->topic)
+    int status = topic_configs_read(k->c, a, (int32_t)k->rows.list.count + 1, &k->topic)
                      ?: arg_number(a, "replicas", 1, INT16_MAX, &replicas);
+    retention_plan(k);
     FOR_EACH (row, k->rows.list.items, k->rows.list.count)
         if (row->kind == POINT_SETTING)
             setting_add(&k->topic, row->name, row->text);
@@ -257,7 +274,7 @@ static int topic_create_closed(struct returning *k)
 /* A check comes before the topic exists. It shows whether this user may change its settings. */
 static int topic_open(struct returning *k, bool only_check)
 {
-    struct incremental_alter_configs_config changes[ARRAY_COUNT(MEANWHILE) + 1];
+    struct incremental_alter_configs_config changes[ARRAY_COUNT(MEANWHILE) + 2];
     struct incremental_alter_configs_resource topic = {
         .resource_type = TOPIC_RESOURCE, .resource_name = k->topic.name, .configs = changes};
     struct incremental_alter_configs_request in = {
@@ -275,6 +292,9 @@ static int topic_open(struct returning *k, bool only_check)
     if (guard != NULL)
         changes[topic.configs_count++] = (struct incremental_alter_configs_config){
             .name = guard->name, .config_operation = CONFIG_SET, .value = guard->value};
+    if (k->retention_begins)
+        changes[topic.configs_count++] = (struct incremental_alter_configs_config){
+            .name = SLICE(RETENTION_FROM_MS), .config_operation = CONFIG_SET, .value = now_text(k)};
     int status = cluster_ask(k->c, NULL, API_INCREMENTAL_ALTER_CONFIGS, INT16_MAX, &in, &out);
     FOR_EACH (it, out.responses, status == STATUS_DONE ? out.responses_count : 0)
         if (only_check ? it->error_code == ERR_TOPIC_AUTHORIZATION_FAILED
@@ -406,31 +426,6 @@ static void origin_note(struct returning *k)
 
 /* --- The command --- */
 
-static void retention_plan(struct returning *k, const struct config *config)
-{
-    const struct create_topics_config *own = setting_find(&k->topic, SLICE("retention.ms"));
-    FOR_EACH (p, k->parts.items, k->parts.count) {
-        struct point_log *log = p->r->log;
-        char text[24];
-        if (own != NULL && !(log->compacted && log->retention_ms < 0)) {
-            snprintf(text, sizeof(text), SLICE_FMT, SLICE_ARG(own->value));
-            log->retention_ms = strtoll(text, NULL, 10);
-            log->has_retention = true;
-        }
-        p->r->expires_ms = expiry_limit_ms(log, config);
-    }
-}
-
-static void retention_tell(const struct returning *k)
-{
-    int64_t expired = 0, records = 0;
-    FOR_EACH (p, k->parts.items, k->parts.count) {
-        expired += p->r->expiry.expired;
-        records += p->r->expiry.records;
-    }
-    expiry_tell(k->m.choice.topic, expired, records, "--config retention.ms=-1");
-}
-
 static void tell(const struct returning *k, bool dry)
 {
     char time[32], size[24];
@@ -444,6 +439,8 @@ static void tell(const struct returning *k, bool dry)
         printf("%s " SLICE_FMT " as of %s: %zu partitions, %s\n",
                dry ? "would restore" : "restored", SLICE_ARG(k->topic.name), time, k->parts.count,
                size);
+        if (k->retention_begins)
+            puts("For its records, retention.ms counts from the restore.");
         return;
     }
     json_open(&b, '{');
@@ -506,13 +503,9 @@ static int source_load(struct returning *k, const struct args *a, const struct c
     return cluster_metadata(k->c, NULL, 0, &(struct metadata_response){0});
 }
 
-static int rehearse(struct returning *k, const struct config *config)
+static int rehearse(struct returning *k)
 {
-    retention_plan(k, config);
-    int status = topic_create(k, &k->topic, true) ?: topic_open(k, true);
-    if (status == STATUS_DONE && (status = parts_read(k, learn, learn_end)) == STATUS_DONE)
-        retention_tell(k);
-    return status;
+    return topic_create(k, &k->topic, true) ?: topic_open(k, true) ?: parts_read(k, learn, learn_end);
 }
 
 int run_topic_restore(struct cluster *c, const struct args *a)
@@ -525,7 +518,7 @@ int run_topic_restore(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE)
         status = parts_find(&k) ?: topic_describe(&k, a);
     if (status == STATUS_DONE)
-        status = rehearse(&k, &config);
+        status = rehearse(&k);
     if (status == STATUS_DONE && arg(a, "dry-run") != NULL)
         tell(&k, true);
     else if (status == STATUS_DONE)

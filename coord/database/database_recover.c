@@ -6,8 +6,10 @@
 #include "coord/image/image_schemas.h"
 #include "coord/image/image_tier.h"
 #include "proto/base/buffer.h"
+#include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
+#include "proto/restore_marks.h"
 
 /*
  * Other nodes may have seen a newer state than this one. So all epochs and producer ids are raised
@@ -48,6 +50,17 @@ static void producer_ids_skip(struct buffer *sql)
                   (long long)chance / 1000 * 1000);
 }
 
+/* The records may have passed their retention since the backup. It begins anew for them. */
+static void retention_begin_anew(struct buffer *sql)
+{
+    long long now_ms = clock_wall_ms();
+    buffer_printf(sql,
+                  "DELETE FROM configs WHERE name='" RETENTION_FROM_MS "' AND value+0 < %lld;"
+                  "REPLACE INTO resource_configs"
+                  " VALUES(%d, '" SLICE_FMT "', '" RETENTION_FROM_MS "', '%lld');",
+                  now_ms, RESOURCE_TIER, SLICE_ARG(TIER_RESOURCE), now_ms);
+}
+
 void database_take_over(struct database *s, int32_t node_id, bool own_log)
 {
     struct buffer sql = {0};
@@ -61,6 +74,8 @@ void database_take_over(struct database *s, int32_t node_id, bool own_log)
                   RESOURCE_TIER, SLICE_ARG(TIER_RESOURCE));
     schema_ids_skip(&sql);
     producer_ids_skip(&sql);
+    if (!own_log)
+        retention_begin_anew(&sql);
     if (own_log)
         /* If this node is in sync or eligible, it has everything that was committed. So it need not
          * wait for replicas that are gone. Replicas that still exist follow it. */

@@ -23,11 +23,7 @@ static const char LOGS[] =
     " log_start, log_end, end_before, pieces,"
     " (SELECT count(*)=2 FROM configs c WHERE c.topic_id=topics.topic_id AND (c.name, value) IN"
     "  (VALUES('max.message.bytes', '0'), ('" UNFINISHED_SETTING "', '" UNFINISHED_VALUE "'))),"
-    " CASE WHEN (SELECT value NOT LIKE '%delete%' FROM configs c"
-    "  WHERE c.topic_id IN (topics.topic_id, x'')"
-    "  AND c.name IN ('cleanup.policy', 'log.cleanup.policy') ORDER BY c.name) THEN -1"
-    " ELSE (SELECT value FROM configs c WHERE c.topic_id IN (topics.topic_id, x'')"
-    "  AND c.name IN ('retention.ms', 'log.retention.ms') ORDER BY c.name DESC) END, removing"
+    " removing"
     " FROM partitions JOIN topics USING(topic_id) LEFT JOIN tiers USING(topic_id, partition)"
     " LEFT JOIN point_logs USING(topic_id, partition)"
     " LEFT JOIN (SELECT topic AS name, partition, min(committed_offset) AS lowest"
@@ -133,7 +129,7 @@ static bool read_logs(sqlite3 *db, bool with_heads, struct point_file *out)
         memcpy(&log.topic_id, id.data, id.size);
         log.replicas = slice_to_text(database_column(row, 8));
         log.replication_factor =
-            items_count(database_column(row, 8)) - items_count(database_column(row, 17));
+            items_count(database_column(row, 8)) - items_count(database_column(row, 16));
         log.lowest_commit =
             sqlite3_column_type(row, 9) != SQLITE_NULL ? sqlite3_column_int64(row, 9) : INT64_MAX;
         log.compacted = sqlite3_column_int(row, 10) != 0;
@@ -141,8 +137,6 @@ static bool read_logs(sqlite3 *db, bool with_heads, struct point_file *out)
         log.saved.end_offset = sqlite3_column_int64(row, 12);
         log.saved.end_before = sqlite3_column_int64(row, 13);
         log.is_unfinished = sqlite3_column_int(row, 15) != 0;
-        log.has_retention = sqlite3_column_type(row, 16) != SQLITE_NULL;
-        log.retention_ms = sqlite3_column_int64(row, 16);
         if (sqlite3_column_bytes(row, 14) > 0)
             buffer_append_slice(&log.saved.pieces, database_column(row, 14));
         if (with_heads && sqlite3_column_bytes(row, 6) > 0)

@@ -26,8 +26,6 @@ struct point_log {
     int32_t replication_factor; /* as it was read; without the replicas that a move removes */
     bool tiered, compacted;
     bool is_unfinished;               /* `millrace topic restore` has not filled it */
-    bool has_retention;               /* else the settings of the node count */
-    int64_t retention_ms;             /* -1: it deletes nothing by age */
     int64_t start_offset, end_offset; /* of its head; 0 without one */
     struct buffer head;               /* the head's index; only if it was asked for */
     int64_t lowest_commit;            /* of all groups; INT64_MAX: there is none */

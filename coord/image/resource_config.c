@@ -47,7 +47,9 @@ const struct topic_config group_configs[] = {
     {"share.isolation.level", CONFIG_STRING, "read_uncommitted", NULL, 0, 0,
      "read_uncommitted read_committed", "Which records a share group sees.", false},
     {"share.keep.unfinished", CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
-     "Whether retention and compaction stop at the share group's first unfinished record.", true},
+     "Whether retention and compaction stop at the share group's first unfinished record. If it "
+     "is not set, retention.ms stops there in a group with delays.",
+     true},
     {"share.offset.fetch.enable", CONFIG_BOOLEAN, "false", NULL, 0, 0, NULL,
      "Whether OffsetFetch answers the end minus the lag, for tools that know only consumer groups.",
      true},

@@ -100,6 +100,10 @@ const struct topic_config topic_configs[] = {
      true},
     {"retention.bytes", CONFIG_LONG, "-1", "log.retention.bytes", I64_MIN, I64_MAX, NULL,
      "Size of a partition above which its oldest segments are deleted; -1 means no limit.", false},
+    {"retention.from.ms", CONFIG_LONG, "0", NULL, 0, I64_MAX, NULL,
+     "For retention.ms, older records count as written at this time, in milliseconds since 1970. A "
+     "restore and an undelete set it.",
+     true},
     {"retention.ms", CONFIG_LONG, "604800000",
      "log.retention.ms log.retention.minutes*60000 log.retention.hours*3600000", -1, I64_MAX, NULL,
      "Age at which records are deleted; -1 means never.", false},

@@ -45,6 +45,7 @@ struct log_config {
     int32_t index_interval_bytes;      /* index.interval.bytes */
     int32_t index_bytes_max;           /* segment.index.bytes */
     int64_t retention_ms;              /* retention.ms; -1: no limit */
+    int64_t retention_from_ms;         /* retention.from.ms */
     int64_t retention_bytes;           /* retention.bytes; -1: no limit */
     int64_t file_delete_delay_ms;      /* file.delete.delay.ms */
     int64_t producer_id_expiration_ms; /* producer.id.expiration.ms */
@@ -53,6 +54,9 @@ struct log_config {
     int64_t max_compaction_lag_ms;     /* max.compaction.lag.ms */
     double min_cleanable_dirty_ratio;  /* min.cleanable.dirty.ratio */
     struct log_tier_config tier;
+    /* A queue with delays has not finished the records from delayed_offset on. */
+    bool has_delayed;
+    int64_t delayed_offset;
     /* Only for log_open(): the offset in the folder's cleaner checkpoint. Below it, compaction may
      * have left gaps. */
     int64_t cleaned_offset;
@@ -338,6 +342,10 @@ struct log_expiry {
     bool records, producers;
 };
 int log_retain(struct log *log, int64_t now_ms, int64_t end_offset_max, struct log_expiry expiry);
+
+/* Whether retention.ms applies now to the records below end_offset. It does not to records that
+ * were restored less than that time ago, nor to the jobs of a queue with delays. */
+bool log_may_expire(const struct log_config *config, int64_t end_offset, int64_t now_ms);
 
 struct log_limits {
     int64_t ms, bytes; /* -1: none */

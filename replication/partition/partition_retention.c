@@ -29,7 +29,9 @@ static bool keeps_below(struct partition *p, int64_t offset, int64_t now_ms)
     int64_t rest_bytes = log_segments_from(log, offset).size_bytes;
     if (config->retention_bytes >= 0 && rest_bytes >= config->retention_bytes)
         return false;
-    int64_t young_ms = MAX(now_ms + EARLY_MS_MAX - config->retention_ms, (int64_t)0);
+    int64_t young_ms = log_may_expire(config, offset, now_ms + EARLY_MS_MAX)
+                           ? MAX(now_ms + EARLY_MS_MAX - config->retention_ms, (int64_t)0)
+                           : 0;
     int64_t found, timestamp;
     int32_t epoch;
     return log_find_timestamp(log, young_ms, offset, &found, &timestamp, &epoch) == ERR_NONE &&

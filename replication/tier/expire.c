@@ -10,6 +10,7 @@
 struct walk {
     struct job *job;
     struct log_limits limits;
+    bool is_local; /* the limits are local.retention.* */
     int64_t start_offset;
     int64_t total_bytes; /* of what was not passed yet */
     int64_t dropped_bytes, dropped_objects;
@@ -20,9 +21,10 @@ struct walk {
 static bool is_past(const struct walk *w, int64_t end_offset, int64_t newest_ms, int64_t bytes)
 {
     struct age age = w->job->options->age;
-    return end_offset <= w->job->held_offset &&
-           ((age.expires && w->limits.ms >= 0 && age.ms - newest_ms > w->limits.ms) ||
-            (w->limits.bytes >= 0 && w->total_bytes - bytes >= w->limits.bytes));
+    bool is_old = age.expires && w->limits.ms >= 0 && age.ms - newest_ms > w->limits.ms &&
+                  (w->is_local || log_may_expire(&w->job->config, end_offset, age.ms));
+    bool is_surplus = w->limits.bytes >= 0 && w->total_bytes - bytes >= w->limits.bytes;
+    return end_offset <= w->job->held_offset && (is_old || is_surplus);
 }
 
 static int pass_entries(struct walk *w, struct slice entries);
@@ -115,6 +117,7 @@ static bool nothing_is_due(const struct walk *w)
 int expire_first_kept(struct job *job, struct log_limits limits, int64_t *end_offset)
 {
     struct walk w = walk_begin(job, limits);
+    w.is_local = true;
     int err = pass_entries(&w, job->index.entries);
     *end_offset = err != 0 ? w.start_offset : w.stopped ? w.oldest.end_offset : INT64_MAX;
     return err;

@@ -140,6 +140,17 @@ static bool passes_soon(const struct wiring *w, enum error_code err)
     return err == ERR_REPLICA_NOT_AVAILABLE && w->refused.pause_ms < 16 * REFUSED_PAUSE_MIN_MS;
 }
 
+static void holds_set(const struct wiring *w, struct uuid topic_id, int32_t index,
+                      struct partition_config *config)
+{
+    const struct image_share *queue = queue_holds_find(&w->queue_holds, topic_id, index);
+    const struct image_share *delayed = queue_holds_find_delayed(&w->queue_holds, topic_id, index);
+    config->queue_holds = queue != NULL;
+    config->queue_offset = queue != NULL ? queue->start_offset : 0;
+    config->log.has_delayed = delayed != NULL;
+    config->log.delayed_offset = delayed != NULL ? delayed->start_offset : 0;
+}
+
 static void topic_apply(struct wiring *w, const struct image *img, const struct image_topic *topic,
                         const struct image_topic *before)
 {
@@ -175,12 +186,10 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
             (struct partition_undeleted){.was_deleted = undeleted, .wall_ms = wall_ms};
         state.undeleted.markers =
             image_missed_markers(img, topic->id, i, &state.undeleted.markers_count);
-        const struct image_share *queue = queue_holds_find(&w->queue_holds, topic->id, i);
+        holds_set(w, topic->id, i, &config);
         config.min_insync_replicas =
             MAX(min_isr_of(img, own_minimum, p->replicas_count, p->adding_count),
                 min_isr_of(img, minimum, p->replicas_count, p->adding_count));
-        config.queue_holds = queue != NULL;
-        config.queue_offset = queue != NULL ? queue->start_offset : 0;
         enum error_code err = replicas_apply(replicas, topic->name, topic->id, i, &state, &config);
         const struct image_partition *old = image_find_partition(before, i);
         if (err != ERR_NONE && (old == NULL || old->leader_epoch != p->leader_epoch))

@@ -13,6 +13,7 @@
 #include "coord/image/topic_config.h"
 #include "coord/image/topic_rules.h"
 #include "proto/frame.h"
+#include "proto/restore_marks.h"
 
 #define QUEUES_SEGMENT_BYTES (64 << 20)
 
@@ -98,6 +99,16 @@ static int8_t codec_of(struct slice name)
 #define NUMBER(name, key)                                                                          \
     topic_setting_number(c, img, topic, name, config_unbounded(c, CONFIG_##key))
 
+int64_t topic_retention_from_ms(const struct image *img, const struct image_topic *topic)
+{
+    struct slice name = SLICE(RETENTION_FROM_MS);
+    struct slice text = topic != NULL ? image_topic_config(topic, name) : SLICE_NULL;
+    int64_t ms;
+    if (slice_is_null(text) && img != NULL)
+        text = image_resource_config(img, RESOURCE_TIER, TIER_RESOURCE, name);
+    return slice_to_number(text, 0, INT64_MAX, &ms) ? ms : 0;
+}
+
 static void log_settings(const struct config *c, const struct image *img,
                          const struct image_topic *topic, struct log_config *out)
 {
@@ -112,6 +123,7 @@ static void log_settings(const struct config *c, const struct image *img,
     out->index_interval_bytes = (int32_t)NUMBER("index.interval.bytes", INDEX_INTERVAL);
     out->index_bytes_max = (int32_t)NUMBER("segment.index.bytes", INDEX_BYTES);
     out->retention_ms = NUMBER("retention.ms", RETENTION_MS);
+    out->retention_from_ms = topic_retention_from_ms(img, topic);
     out->retention_bytes = NUMBER("retention.bytes", RETENTION_BYTES);
     out->file_delete_delay_ms = NUMBER("file.delete.delay.ms", DELETE_DELAY_MS);
     out->producer_id_expiration_ms = node_setting_number(c, img, CONFIG_PRODUCER_EXPIRATION_MS);

@@ -18,3 +18,5 @@ struct config_node topic_config_node(const struct config *c);
  * settings. */
 void topic_partition_config(const struct config *c, const struct image *img,
                             const struct image_topic *topic, struct partition_config *out);
+/* When the topic, or else the cluster, was restored (RETENTION_FROM_MS); 0: never. */
+int64_t topic_retention_from_ms(const struct image *img, const struct image_topic *topic);

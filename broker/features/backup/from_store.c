@@ -143,8 +143,8 @@ static int assign_nodes(struct coming *k)
     return 0;
 }
 
-/* Notes what retention.ms would delete, except for the topics of --keep-records. */
-static int retention_plan(struct coming *k)
+/* Notes the topics of --keep-records. */
+static int kept_topics_find(struct coming *k)
 {
     struct slice rest = slice_from_text(k->options->kept), name;
     while (names_next(&rest, &name)) {
@@ -158,26 +158,7 @@ static int retention_plan(struct coming *k)
             return -EINVAL;
         }
     }
-    FOR_EACH (r, k->m.logs, k->m.file.logs.count)
-        if (!r->log->keeps_records)
-            r->expires_ms = expiry_limit_ms(r->log, k->config);
     return 0;
-}
-
-static void retention_tell(const struct coming *k)
-{
-    int64_t expired = 0, records = 0;
-    for (size_t i = 0, count = k->m.file.logs.count; i < count; i++) {
-        const struct rebuild *r = &k->m.logs[i];
-        char way_out[300];
-        expired += r->expiry.expired;
-        records += r->expiry.records;
-        if (i + 1 < count && r[1].log->partition > 0)
-            continue;
-        snprintf(way_out, sizeof(way_out), "--keep-records %s", r->log->topic);
-        expiry_tell(r->log->topic, expired, records, way_out);
-        expired = records = 0;
-    }
 }
 
 static int bear_damage(const struct coming *k, int err)
@@ -382,8 +363,6 @@ static void print_summary(const struct coming *k)
     FOR_EACH (gone, m->file.gone.items, k->options->take_over != NULL ? m->file.gone.count : 0)
         if (gone->name != NULL)
             printf("The deleted topic %s cannot be undeleted after a restore.\n", gone->name);
-    fflush(stdout);
-    retention_tell(k);
     time_text(m->point->written_ms, taken);
     time_text(m->newest_ms, newest);
     printf("%s %" PRId64 " %spartitions; %.1f MB of them %s.\n",
@@ -395,6 +374,8 @@ static void print_summary(const struct coming *k)
         printf("Other records reach up to %s.\n", newest);
     if (longer > 0)
         printf("%" PRId64 " partitions have newer records from the tier's store.\n", longer);
+    if (k->options->take_over != NULL)
+        printf("For the restored records, retention.ms counts from the restore.\n");
     print_brokers(k);
     if (k->options->dry_run)
         return;
@@ -480,7 +461,7 @@ int from_store_run(const struct config *c, const struct restore_options *o)
     if (err == 0)
         err = moment_load(&k.m, o->dry_run ? NULL : k.places.log_dirs.items[0]);
     if (err == 0 && on_node)
-        err = moment_check_whole(&k.m) ?: retention_plan(&k);
+        err = moment_check_whole(&k.m) ?: kept_topics_find(&k);
     if (err == 0 && !o->dry_run)
         err = check_former(&k);
     if (err == 0 && on_node)

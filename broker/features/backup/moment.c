@@ -217,8 +217,7 @@ int moment_load(struct moment *m, const char *parent)
         m->logs[i] = (struct rebuild){.log = log,
                                       .has_records = m->is_backup || log->tiered,
                                       .keeps_offsets = m->is_backup,
-                                      .needed_end = -1,
-                                      .expires_ms = INT64_MIN};
+                                      .needed_end = -1};
         map_put(&m->by_key, MAP_KEY(key), &m->logs[i]);
     }
     return 0;

@@ -31,7 +31,6 @@ struct building {
     struct fs_file segment;
     int64_t segment_offset, segment_bytes;
     struct buffer unwritten;
-    int64_t expiring_bytes; /* r->bytes where the segment began; also in a dry run */
     int64_t newest_ms;
     struct map open; /* the producers with an open transaction -> their epoch + 1 */
 };
@@ -165,11 +164,6 @@ static int batch_take(struct building *b, struct slice batch, const struct batch
 {
     int err = b->dir != NULL ? batch_write(b, batch, h) : 0;
     cut_see(&b->cut, h, b->now_ms);
-    if (b->r->bytes - b->expiring_bytes > SEGMENT_BYTES) {
-        expiry_end_segment(&b->r->expiry);
-        b->expiring_bytes = b->r->bytes;
-    }
-    expiry_see_batch(&b->r->expiry, h);
     if (batch_is_control(h))
         map_remove(&b->open, MAP_KEY(h->producer_id));
     else if (batch_is_transactional(h) && h->records_count > 0 && b->parts->skip_damaged)
@@ -342,7 +336,6 @@ static int gather(struct building *b)
             break;
         err = s != NULL ? source_take(b, s) : gap_fill(b, gap_end(b));
     }
-    expiry_end_segment(&b->r->expiry);
     map_deinit(&b->open);
     /* A node takes a missing folder for a lost disk. */
     if (err == 0 && b->dir != NULL && b->r->bytes == 0 && !b->is_front)
@@ -419,9 +412,6 @@ int rebuild_run(struct rebuild *r, const struct rebuild_parts *parts, const char
         .own_epoch = backup_file_own_epoch(parts->metadata, log->topic_id, log->partition)};
     struct building b = building_of(r, parts, &named, dir);
     int64_t from = b.next_offset;
-    r->expiry = (struct expiry){.limit_ms = r->expires_ms};
-    if (!log->drops_head)
-        expiry_see_head(&r->expiry, log, stored_objects(parts->stored, log));
     int err = gather(&b);
     log->log_end_offset = r->read_end = b.next_offset;
     if (err != 0 || b.cut.bytes == r->bytes || parts->uncut)

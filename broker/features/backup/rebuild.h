@@ -3,7 +3,6 @@
 #pragma once
 
 #include "broker/features/backup/downloads.h"
-#include "broker/features/backup/expiry.h"
 #include "coord/database/backup_file.h"
 #include "proto/records.h"
 
@@ -20,11 +19,9 @@ struct rebuild_source {
 struct rebuild {
     struct point_log *log; /* gets its log_end_offset, and maybe a later start */
     VEC(struct rebuild_source) sources;
-    bool has_records;     /* else it comes back empty, or with its head alone */
-    bool keeps_offsets;   /* damage that is accepted leaves a gap, and does not end the log */
-    int64_t expires_ms;   /* expiry_limit_ms() */
-    struct expiry expiry; /* after rebuild_run() */
-    int64_t needed_end;   /* the metadata refers to nothing beyond it; -1: no piece tells */
+    bool has_records;   /* else it comes back empty, or with its head alone */
+    bool keeps_offsets; /* damage that is accepted leaves a gap, and does not end the log */
+    int64_t needed_end; /* the metadata refers to nothing beyond it; -1: no piece tells */
     int64_t newest_end, newest_start; /* that any source names */
     int64_t bytes, read_end;          /* what was kept; the end before the cut */
 };

@@ -155,7 +155,8 @@ static struct queue_settings settings_of(const struct queues *s, const struct im
                                  .reset_duration_ms = group->reset_duration_ms,
                                  .read_committed = group->read_committed,
                                  .delay_header = group->delay_header};
-    if ((out.rules.by_header || out.rules.delay_ms > 0) && !queue_holds_records(img, row->group)) {
+    if ((out.rules.by_header || out.rules.delay_ms > 0) &&
+        queue_hold_of(img, row->group) == QUEUE_HOLDS_NOTHING) {
         struct partition_config topic;
         topic_partition_config(s->parts.config, img, image_find_topic_by_id(img, row->topic_id),
                                &topic);

@@ -125,7 +125,8 @@ static void counts_tell(struct why *w, const struct why_queue *q)
         why_say(w, WHY_PROBLEM, "It delivered %s at once, because share.delay.header had no time.",
                 why_counted(w, all.bad_due, "record"));
     if (all.late_due > 0)
-        why_say(w, WHY_PROBLEM, "Retention will remove %s before the due time. Raise retention.ms.",
+        why_say(w, WHY_PROBLEM,
+                "Retention will remove %s before the due time. Unset share.keep.unfinished.",
                 why_counted(w, all.late_due, "record"));
 }
 
@@ -175,16 +176,21 @@ void why_queue_holds(struct why *w, const struct why_span *s)
     queue_holds_read(w->img, &holds);
     for (int32_t i = s->first, told = 0; i < s->end; i++) {
         const struct image_share *row = queue_holds_find(&holds, s->topic->id, i);
+        bool all = row != NULL;
+        if (!all)
+            row = queue_holds_find_delayed(&holds, s->topic->id, i);
         if (row == NULL || told++ >= WHY_SHOWN)
             continue;
         why_say(w, WHY_FACT,
-                "Retention and compaction of partition %d stop at offset %lld, because ", i,
-                (long long)MAX(row->start_offset, 0));
+                all ? "Retention and compaction of partition %d stop at offset %lld, because "
+                    : "In partition %d, retention.ms stops at offset %lld, because ",
+                i, (long long)MAX(row->start_offset, 0));
         if (visibility_allows(w->visibility, ACL_GROUP, row->group, ACL_DESCRIBE))
             why_more(w, "share group " SLICE_FMT, SLICE_ARG(row->group));
         else
             why_more(w, "a share group");
-        why_more(w, " keeps its unfinished records (share.keep.unfinished).");
+        why_more(w, all ? " keeps its unfinished records (share.keep.unfinished)."
+                        : " has delays, and keeps its unfinished records.");
     }
     map_deinit(&holds);
 }

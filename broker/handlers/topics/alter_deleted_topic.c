@@ -8,6 +8,7 @@
 #include "broker/node.h"
 #include "coord/image/level.h"
 #include "coord/metadata/metadata.h"
+#include "proto/restore_marks.h"
 
 #define SUBMIT_MS 10000
 
@@ -19,6 +20,22 @@ static void refuse(struct request *req, enum error_code err, struct slice messag
     request_reply(req);
 }
 
+static struct slice next_name(const struct alter_deleted_topic_request *in)
+{
+    return in->new_name.size > 0 ? in->new_name : in->topic;
+}
+
+/* The records may have passed their retention while the topic was deleted. This command is applied
+ * before the topic has a leader, which needs an election. */
+static void retention_begin_anew(struct request *req, struct submissions *all) ON(NET)
+{
+    struct command_config_op op = {
+        SLICE(RETENTION_FROM_MS), CONFIG_SET,
+        arena_printf(&req->arena, "%lld", (long long)self_wall_ms(&req->node->self))};
+    struct alter_configs c = {.topic = next_name(req->in), .ops = &op, .ops_count = 1};
+    submissions_add(req, all, COMMAND(alter_configs, &c), NULL, NULL);
+}
+
 static void submit(struct request *req, struct buffer *command) ON(NET)
 {
     const struct alter_deleted_topic_request *in = req->in;
@@ -28,12 +45,9 @@ static void submit(struct request *req, struct buffer *command) ON(NET)
         buffer_deinit(command);
     else
         submissions_add(req, all, command, &out->error_code, &out->error_message);
+    if (!in->validate_only && !in->purges)
+        retention_begin_anew(req, all);
     submissions_end(req, all);
-}
-
-static struct slice next_name(const struct alter_deleted_topic_request *in)
-{
-    return in->new_name.size > 0 ? in->new_name : in->topic;
 }
 
 static void counted(struct request *req, struct counted_topic *topic, int count)

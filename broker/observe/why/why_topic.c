@@ -1,6 +1,7 @@
 /* Why partitions are offline, behind or moving, and why a topic keeps more than its retention. */
 #include "broker/observe/why/why.h"
 
+#include "broker/core/config/topic_settings.h"
 #include "coord/image/demotion.h"
 #include "coord/image/image_deleted.h"
 #include "coord/image/min_isr.h"
@@ -215,7 +216,13 @@ static void retention_tell(struct why *w, const struct why_span *s)
                 "include delete.");
         return;
     }
-    if (old)
+    int64_t restored_ms = w->now_ms - topic_retention_from_ms(w->img, s->topic);
+    if (old && restored_ms <= ms)
+        why_say(w, WHY_FACT,
+                "It keeps older records, because it was restored %s ago. Its retention.ms of %s "
+                "counts from then (retention.from.ms).",
+                why_duration(w, MAX(restored_ms, 0)), why_duration(w, ms));
+    else if (old)
         why_say(w, WHY_FACT,
                 "It has a record that is %s old, although retention.ms is %s. A segment is "
                 "deleted at the first check after its newest record is that old. A segment "

@@ -49,10 +49,20 @@ static int64_t age_of(const struct log *log, const struct segment *seg, int64_t 
            (log->config.tier.enabled && newest_ms > now_ms ? segment_written_ms(seg) : newest_ms);
 }
 
+bool log_may_expire(const struct log_config *c, int64_t end_offset, int64_t now_ms)
+{
+    if (c->has_delayed && end_offset > c->delayed_offset)
+        return false;
+    return c->retention_from_ms == 0 || now_ms - c->retention_from_ms > c->retention_ms;
+}
+
 static bool is_expired(const struct log *log, const struct segment *seg, int64_t now_ms,
                        struct log_limits limits)
 {
-    return limits.ms >= 0 && age_of(log, seg, now_ms) > limits.ms;
+    if (limits.ms < 0 || age_of(log, seg, now_ms) <= limits.ms)
+        return false;
+    /* With a tier, only the copy on this disk expires here. */
+    return log->config.tier.enabled || log_may_expire(&log->config, seg->end_offset, now_ms);
 }
 
 static const char *reason_to_go(const struct log *log, const struct segment *seg, int64_t now_ms,

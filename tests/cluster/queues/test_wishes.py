@@ -96,7 +96,7 @@ def test_delay_counts_from_the_timestamp(make):
 
 
 def test_header_has_the_due_time(make, shared):
-    q = make(share_delay_header="due")
+    q = make(share_delay_header="due", share_keep_unfinished="false")
     due_ms = now_ms() + 2500  # so far away that it is read twice
     text = datetime.datetime.fromtimestamp(due_ms / 1000, datetime.UTC).isoformat()
     late = due(now_ms() + 30 * 24 * HOUR_MS)

@@ -327,22 +327,52 @@ def test_a_damaged_object_of_the_tier_loses_against_the_backup(make_cluster, tmp
     assert values_of(cluster, "t") == [values]
 
 
-def test_a_restore_says_what_retention_takes_and_can_keep_it(make_cluster, tmp_path):
+def start_of(cluster, topic):
+    return Tier(cluster, None).offset(topic, -2).offset
+
+
+def await_retention(cluster, name):
+    """Waits until a whole run of retention has passed."""
+    topic = cluster.create_topic(name, replicas=1, retention_ms="1")
+    for end in 5, 10:
+        fill(cluster, topic, 5)
+        until(lambda end=end: start_of(cluster, topic) == end, what="retention")
+
+
+def test_restored_records_get_their_whole_retention_again(make_cluster, tmp_path):
     cluster, url = make_cluster(1, log_retention_check_interval_ms=3600000), tmp_path / "backup"
-    old_ms = records.now_ms() - 7200000
-    values = fill(cluster, cluster.create_topic("old", replicas=1, retention_ms="3600000"), 10,
-                  first_ms=old_ms)
-    fill(cluster, cluster.create_topic("young", replicas=1), 10, first_ms=old_ms)
+    at = "-b", cluster.bootstrap()
+    for topic in "old", "kept", "deleted":
+        cluster.create_topic(topic, replicas=1, retention_ms="3600000")
+        values = fill(cluster, topic, 10, first_ms=records.now_ms() - 7200000)
     create(cluster, url)
-    told = millrace("restore", cluster, 1, url, "--dry-run")
-    assert "10 of the 10 records of old" in told and "records of young" not in told
-    topic = "topic", "restore", "old", url, "--as", "u", "--dry-run", "-b", cluster.bootstrap()
-    assert "10 of the 10" in said(*topic) and "10 of" not in said(*topic, "-c", "retention.ms=-1")
+    millrace("backup", cluster, 1, tmp_path / "of-node")
+    said("topic", "delete", "deleted", "--yes", *at)
+    cluster.stop(1)
+    cluster.settings["log.retention.check.interval.ms"] = 50
+    cluster.up_again()
+
+    said("topic", "undelete", "deleted", *at)
+    told = said("topic", "restore", "old", url, "--as", "copy", *at)
+    await_retention(cluster, "witness")
+    assert start_of(cluster, "old") == 10
+    assert values_of(cluster, "copy") == values_of(cluster, "deleted") == [values]
+    assert "counts from the restore" in told
+
+    come_back(cluster, tmp_path / "of-node")
+    await_retention(cluster, "witness")
+    assert values_of(cluster, "old") == [values]
+
     assert "no topic odl" in millrace("restore", cluster, 1, url, "--dry-run",
                                       "--keep-records", "odl", status=1)
-    assert "older than" not in come_back(cluster, url, "--keep-records", "old")
-    assert "retention.ms  -1" in said("topic", "describe", "old", "-b", cluster.bootstrap())
+    assert "counts from the restore" in come_back(cluster, url, "--keep-records", "kept")
+    await_retention(cluster, "witness")
     assert values_of(cluster, "old") == [values]
+    assert "because it was restored" in run("why", "topic", "old", *at).stdout
+    assert "retention.ms  -1" in said("topic", "describe", "kept", *at)
+    said("topic", "set", "old", "retention.ms=100", *at)
+    said("topic", "set", "deleted", "retention.from.ms=0", *at)
+    until(lambda: start_of(cluster, "old") == start_of(cluster, "deleted") == 10)
 
 
 def test_a_restored_broker_may_have_the_id_of_a_drained_one(make_cluster, tmp_path):

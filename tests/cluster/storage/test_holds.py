@@ -5,7 +5,7 @@ import backups
 import moves
 from cluster_fixtures import clusters
 from millrace_cluster import until
-from raw import api
+from raw import api, records
 from tiers import Tier, tier_settings
 
 EARLIEST = -2
@@ -173,3 +173,26 @@ def test_a_queue_holds_its_unfinished_records(both):
         assert f"share group of-{topic} keeps" in site.run("why", "topic", topic, status=None)
         assert work(topic, 20) == VALUES
     until(lambda: all(len(site.read(topic)) < 2 for topic in topics), 60, "the finished ones gone")
+
+
+def test_a_delayed_job_outlasts_the_retention_of_its_topic(both):
+    site = both[0]
+    delays = {"header": "share.delay.header=due", "delay": "share.delivery.delay.ms=3600000"}
+    topics = {f"later-{how}-{bool(tier)}": (delay, DELETING["expired"] | tier)
+              for how, delay in delays.items() for tier in ({}, TIERED)}
+    due = [(b"due", b"%d" % (records.now_ms() + 3600000))]
+    for topic, (delay, settings) in topics.items():
+        site.run("config", "set", "group", topic, "share.auto.offset.reset=earliest")
+        site.create(topic)
+        site.send(topic, ["first"])
+        assert site.run("queue", "consume", topic, topic, "--count", 1).split() == ["first"]
+        site.run("config", "set", "group", topic, delay)
+        site.change(topic, settings)
+        site.cluster.write(topic, [b"job"], headers=due)
+    for tier in {}, TIERED:
+        site.await_deletions(f"undelayed-{bool(tier)}", DELETING["expired"] | tier)
+    for topic in topics:
+        assert "job" in site.read(topic)
+        assert f"share group {topic} has delays" in site.run("why", "topic", topic, status=None)
+        site.run("config", "set", "group", topic, "share.keep.unfinished=false")
+    until(lambda: not any(map(site.read, topics)), 60, "retention, which the groups allow now")

@@ -403,3 +403,23 @@ def test_the_transactions_of_a_mirrors_source_come_back(make, make_cluster, stor
     restore(here.cluster, store)
     here.cluster.start(1)
     assert values_of(here.cluster, "moved") == [[b"first", b"second", b"here"]]
+
+
+def test_records_in_the_store_get_their_whole_retention_again(make, store):
+    cluster = make(1, log_retention_check_interval_ms=3600000)
+    tier = Tier(cluster, None)
+    cluster.create_topic("t", replicas=1, remote_storage_enable="true", retention_ms="3600000",
+                         **IN_TAILS)
+    values = tier.fill("t", 10, first_ms=records.now_ms() - 7200000)
+    await_point(cluster)
+    lose_everything(cluster)
+    cluster.settings["log.retention.check.interval.ms"] = 50
+    restore(cluster, store)
+    cluster.up_again()
+    tier.create_topic("witness", replicas=1, retention_ms="1")
+    for end in 5, 10:
+        tier.fill("witness", 5)
+        until(lambda end=end: tier.offset("witness", -2).offset == end, what="retention")
+    assert values_of(cluster, "t") == [values]
+    set_topic(cluster.bootstrap(), "t", "retention.from.ms", "0")
+    until(lambda: tier.offset("t", -2).offset == 10)

@@ -17,7 +17,8 @@ static int64_t kept_from(const struct mirror_task *task, const struct image_topi
     struct partition_config c;
     topic_partition_config(task->parts->config, task->img, topic, &c);
     int64_t now_ms = self_wall_ms(task->parts->self);
-    bool expires = c.log.delete_enabled && c.log.retention_ms >= 0 && c.log.retention_ms < now_ms;
+    bool expires = c.log.delete_enabled && c.log.retention_ms >= 0 && c.log.retention_ms < now_ms &&
+                   log_may_expire(&c.log, 0, now_ms);
     return expires ? now_ms - c.log.retention_ms : ENDS_EARLIEST;
 }
 
