@@ -245,8 +245,8 @@ static bool has_pending(const struct committed_offset *row, const struct committ
     return false;
 }
 
-/* Returns true if the group may go on reading at this offset. One below the log's start is of no use
- * any more. An offset whose client gave a retention goes by that. */
+/* Returns true if the group may go on reading at this offset. One below the log's start is of no
+ * use any more. An offset whose client gave a retention goes by that. */
 static bool may_have_unread(struct groups *gs, const struct image *img,
                             const struct committed_offset *row)
 {
