@@ -165,6 +165,14 @@ class Settings(Container):
                               KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS="a:1,b:1")
         self.assertNotIn("controller.quorum.voters", found)
 
+    def test_the_first_controllers_of_a_dynamic_quorum_are_the_voters(self):
+        first = "1@a:9093:1kAEUiavFNA51a9ULJXkYg,2@b:9093:PXGwIzzud543yD-NPVRZhw"
+        for given in ({"KAFKA_INITIAL_CONTROLLERS": first},
+                      {"STORAGE_FORMAT_ARGS": f"--initial-controllers {first} -g"},
+                      {"STORAGE_FORMAT_ARGS": f"--initial-controllers={first}"}):
+            found = self.settings(KAFKA_NODE_ID="2", **given,
+                                  KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS="a:9093,b:9093")
+            self.assertEqual(found.get("controller.quorum.voters"), "1@a:9093,2@b:9093")
 
     def test_kafkas_broker_without_a_listener_for_the_quorum_gets_one(self):
         found = self.settings(KAFKA_NODE_ID="4", KAFKA_PROCESS_ROLES="broker", KAFKA_LISTENERS=

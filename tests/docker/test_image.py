@@ -279,7 +279,8 @@ class Image(unittest.TestCase):
 
     def test_scripts_find_the_tools_of_bitnami_and_confluent(self):
         script = """cd /opt/bitnami/kafka; echo log.dirs=/bitnami/kafka/data >config/mine
-            /entrypoint.sh bin/kafka-server-start.sh config/mine --override create.topics=a:1:1"""
+            /entrypoint.sh bin/kafka-server-start.sh config/mine --override create.topics=a:1:1 \\
+                --override=num.partitions=2"""
         with Container(["sh", "-ec", script]) as container:
             container.await_line(RUNNING)
             done = container.run("sh", "-ec", """cub kafka-ready -b localhost:9092 1 20

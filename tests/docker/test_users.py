@@ -104,6 +104,13 @@ class Users(Container):
             self.assertTrue(self.logs_in("ann", "pw"))
             self.assertFalse(self.logs_in("admin", "pw"))
 
+    def test_bitnamis_demand_for_certificates_is_not_passed_over(self):
+        for name in "KAFKA_TLS_CLIENT_AUTH", "KAFKA_TLS_EXTERNAL_CLIENT_AUTH":
+            done = self.run_entrypoint("config", "-", **{name: "required"},
+                                       MILLRACE_CONFIG=f"{self.dir}/{name}")
+            self.assertEqual(done.returncode, 1, name)
+            self.assertIn("ssl.client.auth", done.stderr)
+
     def test_users_that_nothing_reads_stop_the_start(self):
         for name in ("KAFKA_LISTENER_NAME_SASL_PLAINTEXT_PLAIN_SASL_JAAS_CONFIG",
                      "KAFKA_LISTENER_NAME_SASL__PLAINTEXT_SASL_JAAS_CONFIG",

@@ -1,6 +1,7 @@
 /* Settings that Apache Kafka has and this broker does not. */
 #include "broker/core/config/config_foreign.h"
 
+#include <fnmatch.h>
 #include <stdio.h>
 
 #include "broker/core/config/config.h"
@@ -34,6 +35,7 @@ static const struct {
     const char *right;
 } GUARDS[] = {
     {"tls.client.auth", "the name that Kafka gives it, ssl.client.auth"}, /* Bitnami's image */
+    {"tls.*.client.auth", "the name that Kafka gives it, listener.name.NAME.ssl.client.auth"},
     {"ssl.engine.factory.class", NO_CLASSES},
     {"security.providers", NO_CLASSES},
     {"create.topic.policy.class.name", NO_CLASSES},
@@ -44,7 +46,7 @@ static const struct {
 const char *config_foreign_guard(const char *name)
 {
     FOR_EACH (guard, GUARDS, ARRAY_COUNT(GUARDS))
-        if (strcmp(guard->name, name) == 0)
+        if (fnmatch(guard->name, name, 0) == 0)
             return guard->right;
     return NULL;
 }
