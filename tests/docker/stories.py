@@ -2,7 +2,7 @@
 import re
 import sys
 
-from composed import Load, consume, expect, numbered
+from composed import Load, blocks, consume, expect, numbered
 from engine import run, say, until
 
 HOST = "127.0.0.2"  # reachable only if MILLRACE_BIND counts, and in no certificate by default
@@ -184,25 +184,27 @@ def grow_and_shrink(cluster, variables=""):
         add(cluster, load, 4)
 
 
-def upgrade(cluster, variables=""):
+def upgrade(cluster, variables):
     """The last release makes the volumes, with its own file and image."""
     cluster.check_out_release(f"{cluster.engine.dir}/before")
-    variables += " MILLRACE_IMAGE=millrace-before"
+    cluster.engine.docker("tag", "millrace-before", "millrace")
     start(cluster, variables)
-    cluster.shell(f"{OUTSIDE} {variables} docker compose --profile scale up -d broker-4")
-    cluster.await_healthy(4)
+    cluster.shell(f"{OUTSIDE} {variables} docker compose up -d broker-4 broker-5")
+    cluster.await_healthy(4, 5)
     cluster.check_out()
     with Load(cluster, "load") as load:
-        with load.step("the new file with the old image"):
-            cluster.shell("deploy/compose up")
+        if "MILLRACE_IMAGE" in variables:
+            with load.step("the new file with the old image"):
+                cluster.shell("deploy/compose up")
+        (lines,) = blocks("docs/container.md", "Upgrading with Compose")
         with load.step("upgrade"):
-            cluster.shell("MILLRACE_IMAGE=millrace deploy/compose up")
-            cluster.cli("cluster upgrade --yes")
+            cluster.shell("export MILLRACE_IMAGE=millrace\n" * ("MILLRACE_IMAGE" in variables) +
+                          lines.replace("cluster upgrade", "cluster upgrade --yes"))
         cluster.shell("docker compose start")  # it must not bring the old choices back
         plain_up_changes_nothing(cluster)
         expect_consoles(cluster)
         expect_metrics(cluster, "load")
-        add(cluster, load, 5)
+        add(cluster, load, 6)
 
 
 def nine(cluster):
@@ -241,6 +243,6 @@ def registry(cluster):
 LONG = {"grow-secured": grow_and_shrink,
         "grow-open": lambda cluster: grow_and_shrink(cluster, "MILLRACE_SECURITY=off"),
         "upgrade-open": lambda cluster: upgrade(cluster, "MILLRACE_SECURITY=off"),
-        "upgrade-secured": upgrade,
+        "upgrade-secured": lambda cluster: upgrade(cluster, "MILLRACE_IMAGE=millrace-before"),
         "nine": nine,
         "registry": registry}
