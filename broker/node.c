@@ -58,6 +58,7 @@ static int32_t decided_by(const struct node *n, const struct image *img)
 
 static void parts_tell(struct node *n, struct image *img)
 {
+    server_published(n->server, img);
     replica_throttle_published(n->replica_throttle, img);
     SUBSYSTEMS_CALL(&n->subsystems, published, img);
     wiring_published(n->wiring, img);
@@ -247,11 +248,23 @@ static enum cluster_start start_judge(struct node *n, const struct image *img, i
                                                                      : CLUSTER_STARTED;
 }
 
+/* Clients that wait at a port which is not served yet may have the addresses of brokers that serve. */
+static void turn_away_when_due(struct node *n, int64_t *turned_ms)
+{
+    struct quorum_status status;
+    if (clock_monotonic_ms() - *turned_ms < GATHERING_HOLD_MS / 2)
+        return;
+    *turned_ms = clock_monotonic_ms();
+    quorum_status(n->quorum, &status);
+    if (!gathering_holds_clients(&n->config, &status))
+        server_turn_away(n->server);
+}
+
 /* Waits until this node serves partitions, and the cluster has started. If that takes long, it
  * accepts clients earlier, so that they at least learn about the other brokers. */
 static void accept_when_useful(struct node *n)
 {
-    int64_t began_ms = clock_monotonic_ms(), since_ms = 0;
+    int64_t began_ms = clock_monotonic_ms(), turned_ms = began_ms, since_ms = 0;
     struct service_start start = {0};
     char news[128];
     bool accepting = false;
@@ -269,6 +282,8 @@ static void accept_when_useful(struct node *n)
             server_accept(n->server);
             accepting = true;
         }
+        if (!accepting)
+            turn_away_when_due(n, &turned_ms);
         if (serves && cluster == CLUSTER_STARTED)
             break;
         if (service_start_news(&start, clock_monotonic_ms(), replicas_logs_left(n->replicas),

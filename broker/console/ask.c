@@ -3,8 +3,10 @@
 
 #include <errno.h>
 
+#include "broker/console/login.h"
 #include "broker/core/cluster/peers.h"
 #include "broker/core/requests/proxy.h"
+#include "broker/core/requests/rights.h"
 #include "broker/self.h"
 #include "coord/quorum/pending.h"
 #include "proto/base/clock.h"
@@ -246,7 +248,7 @@ static void flight_end(struct call *c, const struct api_info *api, struct ask *a
 
 void ask_all(struct call *c, int16_t api_key, struct ask *asks, size_t count, int64_t timeout_ms)
 {
-    if (!call_ok(c) || !mute_wait(c, api_key)) {
+    if (!call_ok(c) || !login_is_trusted(c, rights_outlast(api_key)) || !mute_wait(c, api_key)) {
         FOR_EACH (ask, asks, count)
             *ask = (struct ask){ask->node, ask->in, NULL, c->error};
         return;

@@ -96,8 +96,7 @@ bool call_check(struct call *c, int16_t error_code, struct slice message)
 
 /* --- Rights --- */
 
-bool call_may(struct call *c, enum acl_resource resource, struct slice name,
-              enum acl_operation operation)
+bool call_may_all(struct call *c)
 {
     if (c->parts->access == NULL)
         return true;
@@ -107,10 +106,17 @@ bool call_may(struct call *c, enum acl_resource resource, struct slice name,
         permits_add_groups(c->permits, c->parts->access, c->groups);
         free(who);
     }
+    return permits_are_all(c->permits);
+}
+
+bool call_may(struct call *c, enum acl_resource resource, struct slice name,
+              enum acl_operation operation)
+{
+    if (call_may_all(c))
+        return true;
     struct access_rules rules = {.open = c->parts->access->open};
     rules.acls = image_acls(c->img, &rules.count);
-    return permits_are_all(c->permits) ||
-           (access_decide(&rules, permits_client(c->permits), resource, name) & ACCESS(operation));
+    return access_decide(&rules, permits_client(c->permits), resource, name) & ACCESS(operation);
 }
 
 /* Logs the same line as the handlers, so that the refusal gets into the audit. Pages repeat their

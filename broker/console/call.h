@@ -91,6 +91,8 @@ static inline bool call_ok(const struct call *c)
     return c->error == ERR_NONE;
 }
 
+/* Returns true for super users, and for everybody if there is no authorizer. */
+bool call_may_all(struct call *c);
 /* Asks the ACLs. The other two fail the call if the answer is no, and return call_ok(). */
 bool call_may(struct call *c, enum acl_resource resource, struct slice name,
               enum acl_operation operation);

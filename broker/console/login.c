@@ -9,6 +9,7 @@
 #include "broker/core/access/principal.h"
 #include "broker/core/access/sasl/sasl.h"
 #include "broker/core/http/visitor.h"
+#include "broker/core/requests/rights.h"
 #include "broker/observe/inspect/schema_view.h"
 #include "broker/self.h"
 #include "coord/image/image_access.h"
@@ -162,6 +163,13 @@ static void cookie_check(struct call *c)
 
 /* --- Each call --- */
 
+bool login_is_trusted(struct call *c, bool describes)
+{
+    bool is_open = c->parts->access == NULL && !c->console->logins->doors.has_sasl;
+    return is_open || !rights_are_old(c->parts->self) || (describes && call_may_all(c)) ||
+           call_fail(c, ERR_BROKER_NOT_AVAILABLE, RIGHTS_OLD);
+}
+
 bool login_check(struct call *c)
 {
     struct logins *l = c->console->logins;
@@ -173,6 +181,8 @@ bool login_check(struct call *c)
     }
     if (slice_is_null(c->user) && !c->route->public)
         call_check(c, ERR_SASL_AUTHENTICATION_FAILED, SLICE_NULL);
+    if (call_ok(c) && !c->route->public)
+        login_is_trusted(c, !c->route->changes);
     mutex_lock(&l->lock);
     if (call_ok(c) && !c->route->public)
         vec_push(&l->calls, c);

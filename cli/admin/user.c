@@ -125,7 +125,8 @@ static void disconnected_print(const struct cluster *c, const struct disconnect_
     json_end(&b);
 }
 
-/* After a deletion, a broker that does not answer is no failure, and --json prints nothing. */
+/* After a deletion, a broker that does not answer is no failure. Nothing is counted then,
+ * because the deletion has closed most connections. */
 static int disconnect(struct cluster *c, const char *name, bool deleted)
 {
     struct disconnect_user_request in = {slice_from_text(name)};
@@ -137,7 +138,7 @@ static int disconnect(struct cluster *c, const char *name, bool deleted)
         return say(STATUS_USAGE, "only a user who logs in can be disconnected");
     if (out.error_code != ERR_NONE)
         return say_refused(out.error_code, SLICE_NULL, "disconnecting %s", name);
-    if (!deleted || !c->json)
+    if (!deleted)
         disconnected_print(c, &out);
     FOR_EACH (id, out.unreached, out.unreached_count)
         status = say(deleted ? STATUS_DONE : STATUS_REFUSED,
@@ -169,12 +170,16 @@ int run_user_delete(struct cluster *c, const struct args *a)
     if (status == STATUS_DONE && arg(a, "yes") == NULL &&
         !say_confirmed("Delete the user %s?", name))
         return say(STATUS_USAGE, "nothing was deleted. Without a terminal, add --yes");
-    for (int i = 0; status == STATUS_DONE && i < found.results->credential_infos_count; i++) {
-        struct alter_user_scram_credentials_deletion one = {
+    struct alter_user_scram_credentials_deletion all[2];
+    int count = status == STATUS_DONE ? MIN(found.results->credential_infos_count, 2) : 0;
+    for (int i = 0; i < count; i++)
+        all[i] = (struct alter_user_scram_credentials_deletion){
             slice_from_text(name), found.results->credential_infos[i].mechanism};
-        status = alter(c, (struct alter_user_scram_credentials_request){.deletions = &one,
-                                                                        .deletions_count = 1});
-    }
+    /* Millrace takes both at once. The first alone may end the login of this command. */
+    int step = can_disconnect(c) ? count : 1;
+    for (int i = 0; status == STATUS_DONE && i < count; i += step)
+        status = alter(c, (struct alter_user_scram_credentials_request){.deletions = &all[i],
+                                                                        .deletions_count = step});
     if (status == STATUS_DONE && !c->json)
         puts("deleted. Its ACLs stay until millrace acl remove");
     if (status == STATUS_DONE && can_disconnect(c) && strcmp(name, "ANONYMOUS") != 0)

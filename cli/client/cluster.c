@@ -13,6 +13,7 @@
 #define CONNECT_AGAIN_MS   3000
 #define REPLACE_MS         500 /* for each step of a connection to a better broker */
 #define REPLACE_PAUSES     10  /* after a failed try, it waits for so many times its duration */
+#define HELD_MS_MIN        1500
 #define METADATA_VERSION   12
 
 /* A wrong address behind a good one only gives a warning, because it may never be needed. */
@@ -37,12 +38,17 @@ int cluster_prepare(struct cluster *c)
     return status;
 }
 
-/* Tries each address once. Returns an exit status, with the reasons in `why`. */
-static int first_open(struct cluster *c, struct buffer *why)
+/* Tries each address once. Returns an exit status, with the reasons in `why`. A broker that has not
+ * reached its cluster yet holds a connection for some seconds, and then closes it: *is_starting. */
+static int first_open(struct cluster *c, struct buffer *why, bool *is_starting)
 {
+    *is_starting = false;
     FOR_EACH (a, c->servers.items, c->servers.count) {
         buffer_printf(why, "%s%s:%d: ", why->size > 0 ? "; " : "", a->host, a->port);
+        int64_t began_ms = clock_monotonic_ms();
         int rc = channel_open(&c->rules, a->host, a->port, &c->first, why);
+        *is_starting |= (rc == -ECONNRESET || rc == -EPROTO) && c->awaits_start &&
+                        clock_monotonic_ms() - began_ms >= HELD_MS_MIN;
         if (rc == 0 || rc == -EACCES)
             return rc == 0 ? STATUS_DONE : STATUS_DENIED;
     }
@@ -52,13 +58,14 @@ static int first_open(struct cluster *c, struct buffer *why)
 int cluster_start(struct cluster *c)
 {
     int status = cluster_prepare(c);
-    int64_t deadline_ms = clock_monotonic_ms() + c->wait_ms;
+    int64_t began_ms = clock_monotonic_ms(), start_ms = MAX(c->wait_ms, REQUEST_TIMEOUT_MS);
+    bool is_starting;
     struct buffer why = {0};
     arena_init(&c->arena, 0);
     if (status != STATUS_DONE)
         return status;
-    for (int tries = 0;
-         (status = first_open(c, &why)) == STATUS_UNREACHED && clock_monotonic_ms() < deadline_ms;
+    for (int tries = 0; (status = first_open(c, &why, &is_starting)) == STATUS_UNREACHED &&
+                        clock_monotonic_ms() - began_ms < (is_starting ? start_ms : c->wait_ms);
          tries++) {
         if (tries == 0)
             say(STATUS_DONE, "waiting for a broker: " SLICE_FMT, SLICE_ARG(buffer_slice(&why)));

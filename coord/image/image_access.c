@@ -36,6 +36,13 @@ int64_t image_acls_version(const struct image *img)
     return img->lists[TABLE_acls] != NULL ? img->lists[TABLE_acls]->version : 0;
 }
 
+int64_t image_logins_version(const struct image *img)
+{
+    const struct image_list *users = img->lists[TABLE_users];
+    const struct image_list *tokens = img->lists[TABLE_delegation_tokens];
+    return (users != NULL ? users->version : 0) + (tokens != NULL ? tokens->version : 0);
+}
+
 bool image_has_acl(const struct image *img, const struct acl *acl)
 {
     return image_find_row(img, TABLE_acls, acl) != NULL;

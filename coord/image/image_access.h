@@ -50,6 +50,9 @@ struct image_token {
 const struct image_token *image_tokens(const struct image *img, int *count);
 const struct image_token *image_find_token(const struct image *img, struct slice id);
 
+/* A number that changes whenever a credential or a token does. */
+int64_t image_logins_version(const struct image *img);
+
 /* All ACLs, sorted by acl_compare(). */
 const struct acl *image_acls(const struct image *img, int *count);
 /* A number that changes whenever the ACLs change. 0: there never were any. */

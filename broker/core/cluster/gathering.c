@@ -3,6 +3,7 @@
 
 #include "broker/core/config/first_topics.h"
 #include "coord/image/min_isr.h"
+#include "coord/quorum/quorum.h"
 
 int16_t gathering_unset_replicas(int brokers_count)
 {
@@ -59,4 +60,12 @@ enum cluster_start gathering_judge(const struct image *img, int expected)
 bool gathering_lacks(const struct image *img, int expected, int replicas)
 {
     return replicas > img->brokers_count && replicas <= expected;
+}
+
+bool gathering_holds_clients(const struct config *c, const struct quorum_status *status)
+{
+    if (status->voters_count == 0) /* it has no metadata log yet */
+        return c->is_controller;
+    return status->voters_count == 1 &&
+           quorum_status_votes(status, (int32_t)config_number(c, CONFIG_NODE_ID));
 }

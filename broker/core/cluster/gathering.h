@@ -16,7 +16,10 @@
 
 /* Brokers that start together are rarely further apart. A broker that never comes costs the clients
  * this time. */
-#define GATHERING_MS 3000
+struct quorum_status;
+
+#define GATHERING_HOLD_MS 4000 /* see gathering_holds_clients() */
+#define GATHERING_MS      3000
 
 /* So long after its start, a node does not refuse a topic for lack of expected brokers. Together
  * with GATHERING_MS it is below the 30 s after which clients give a request up. */
@@ -45,3 +48,7 @@ enum cluster_start gathering_judge(const struct image *img, int expected);
 /* Returns true if a topic with so many replicas needs a broker that is expected, and has not
  * registered yet. */
 bool gathering_lacks(const struct image *img, int expected, int replicas);
+/* For a node that has not reached its cluster. Returns true if no other broker can serve meanwhile:
+ * it is the only voter, or a voter of a cluster that has not formed. Otherwise a client waits there
+ * for GATHERING_HOLD_MS at most. */
+bool gathering_holds_clients(const struct config *c, const struct quorum_status *status);

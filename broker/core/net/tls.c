@@ -329,6 +329,14 @@ int32_t tls_node_behind(struct tls *nodes, const struct tls_conn *c)
     return id;
 }
 
+bool tls_has_revoked(struct tls *t, const struct tls_conn *c)
+{
+    mutex_lock(&t->lock);
+    bool has = tls_conn_is_revoked_by(c, t->context);
+    mutex_unlock(&t->lock);
+    return has;
+}
+
 struct tls_conn *tls_accept(struct tls *t, int fd)
 {
     struct tls_conn *c = conn_new(t, fd);

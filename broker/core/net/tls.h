@@ -72,6 +72,8 @@ int32_t tls_conn_node(const struct tls_conn *c);
 /* The same on a listener for clients. `nodes` has the authorities that sign nodes' certificates
  * (tls_new_for_nodes()). */
 int32_t tls_node_behind(struct tls *nodes, const struct tls_conn *c);
+/* Whether a list that came after the handshake names the other side's certificate. */
+bool tls_has_revoked(struct tls *t, const struct tls_conn *c);
 /* Appends the subject of a peer for which one of these two has returned an id. */
 void tls_node_subject(const struct tls_conn *c, struct buffer *out);
 /* Appends the subject of the other side's certificate. Returns false if it was not asked for one,

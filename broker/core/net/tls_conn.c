@@ -159,6 +159,12 @@ int32_t tls_conn_node_by(const struct tls_conn *c, const SSL_CTX *nodes)
     return good ? id : -1;
 }
 
+bool tls_conn_is_revoked_by(const struct tls_conn *c, const SSL_CTX *newest)
+{
+    return SSL_get_SSL_CTX(c->ssl) != newest && certificate_of(c) != NULL &&
+           tls_revoked_any(SSL_CTX_get_cert_store(newest), SSL_get0_verified_chain(c->ssl));
+}
+
 bool tls_conn_subject(const struct tls_conn *c, struct buffer *out)
 {
     X509 *certificate = c->asks ? certificate_of(c) : NULL;

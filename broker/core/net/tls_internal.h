@@ -94,3 +94,6 @@ int32_t tls_conn_node_by(const struct tls_conn *c, const SSL_CTX *nodes);
 void tls_conn_call(struct tls_conn *c, const char *host, bool check_host);
 /* Makes a verification demand this name or address. Returns false if OpenSSL refuses it. */
 bool tls_expect_host(X509_VERIFY_PARAM *wanted, const char *host) MUST_CHECK;
+/* Whether the lists of `trusted` name a certificate of the chain. */
+bool tls_revoked_any(X509_STORE *trusted, STACK_OF(X509) * chain);
+bool tls_conn_is_revoked_by(const struct tls_conn *c, const SSL_CTX *newest);

@@ -37,6 +37,20 @@ static int chain_check(X509_STORE_CTX *check)
     return 1;
 }
 
+bool tls_revoked_any(X509_STORE *trusted, STACK_OF(X509) * chain)
+{
+    bool revoked = false;
+    if (X509_STORE_get_check_revocation(trusted) != chain_check)
+        return false;
+    X509_STORE_CTX *check = X509_STORE_CTX_new();
+    CHECK(check != NULL && X509_STORE_CTX_init(check, trusted, NULL, NULL) == 1);
+    for (int i = 0; i < sk_X509_num(chain) && !revoked; i++)
+        revoked = is_revoked(check, sk_X509_value(chain, i));
+    X509_STORE_CTX_free(check);
+    ERR_clear_error();
+    return revoked;
+}
+
 /* The list of an authority outside the truststore cannot be checked. It counts like the rest of the
  * configuration. */
 static bool is_forged(X509_STORE *trusted, X509_CRL *list)

@@ -39,6 +39,11 @@ static struct permits *permits_of(struct request *req)
     return c->permits;
 }
 
+bool access_is_unlimited(struct request *req)
+{
+    return !access_is_checked(req) || permits_are_all(permits_of(req));
+}
+
 void access_set_groups(struct conn *c, struct slice groups)
 {
     const struct access_settings *settings = c->all->parts.access;

@@ -41,6 +41,9 @@ static inline bool access_allowed_cluster(struct request *req, enum acl_operatio
     return access_allowed(req, ACL_CLUSTER, ACL_CLUSTER_NAME, operation);
 }
 
+/* Returns true for super users and nodes, and for everybody if there is no authorizer. */
+bool access_is_unlimited(struct request *req) ON(NET);
+
 /* Returns true if the other side may fetch as the replica on this node. Nodes prove who they are by
  * their certificates, on the inter-broker listener, too. Any other client needs an ACL for it.
  * Without certificates and without an authorizer, everybody may. */

@@ -20,6 +20,7 @@
 #include "broker/core/requests/login.h"
 #include "broker/core/requests/proxy.h"
 #include "broker/core/requests/request.h"
+#include "broker/core/requests/rights.h"
 #include "broker/core/requests/server.h"
 #include "broker/core/requests/strangers.h"
 #include "broker/self.h"
@@ -708,6 +709,10 @@ void conn_flush(struct conn *c)
         struct request *req = CONTAINER_OF(c->requests.next, struct request, link);
         if (!req->replied)
             break;
+        if (!rights_allow_answer(req)) {
+            conn_close(c, NULL);
+            break;
+        }
         list_remove(&req->link);
         c->in_flight--;
         bool whole = req->silent || output_add(&c->output, &req->writer);

@@ -10,6 +10,7 @@
 #include "broker/core/requests/proxy.h"
 #include "broker/core/requests/request_gate.h"
 #include "broker/core/requests/request_quota.h"
+#include "broker/core/requests/rights.h"
 #include "proto/base/logging.h"
 
 #define DECODED_BYTES_MAX ((size_t)64 << 20) /* enough for a million names */
@@ -115,7 +116,6 @@ static void answer_version_zero(struct request *req)
     struct api_versions_response *out = req->out;
     out->error_code = ERR_UNSUPPORTED_VERSION;
     out->api_keys = api_versions_api_key_array(&req->arena, 1);
-    CHECK(out->api_keys != NULL);
     out->api_keys_count = 1;
     out->api_keys[0].api_key = API_API_VERSIONS;
     out->api_keys[0].min_version = req->api->version_min;
@@ -262,6 +262,6 @@ void dispatch(struct request *req)
     if ((req->handler->flags & ~HANDLER_OWN) == HANDLER_PUBLIC &&
         request_quota(req, QUOTA_REQUEST).rate > 0)
         req->run_us = req->start_us;
-    if (!is_forbidden(req) && !dead_end_closes(req))
+    if (rights_admit(req) && !is_forbidden(req) && !dead_end_closes(req))
         request_gate_pass(req);
 }

@@ -5,6 +5,7 @@
 
 #include "broker/core/access/principal.h"
 #include "broker/core/access/sasl/sasl.h"
+#include "broker/core/access/users/grounds.h"
 #include "broker/core/config/config.h"
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/dispatch.h"
@@ -12,7 +13,6 @@
 #include "broker/core/requests/server.h"
 #include "broker/core/requests/strangers.h"
 #include "broker/self.h"
-#include "coord/image/image_access.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
 #include "proto/base/map.h"
@@ -24,8 +24,8 @@ struct login {
     struct sasl_exchange *exchange; /* NULL: none has begun */
     enum sasl_progress progress;    /* the result of its work on another thread */
     const char *mechanism;          /* of the last login; NULL: there was none */
-    bool delegated;                 /* it was by a delegation token */
-    bool stored;                    /* the cluster had a password of the user then */
+    struct grounds grounds;         /* of that login */
+    int64_t held_index;             /* they held in this image */
     uint64_t barred;                /* bit_of() the users that login_bar() has named */
     int64_t done_ms;                /* when that was (monotonic clock) */
     int64_t session_ms;             /* how long it is valid; 0: no limit */
@@ -58,7 +58,7 @@ bool login_is_over(const struct login *l)
 
 bool login_is_delegated(const struct login *l)
 {
-    return l != NULL && l->delegated;
+    return l != NULL && l->grounds.token[0] != '\0';
 }
 
 bool login_has_ended(const struct login *l)
@@ -66,18 +66,25 @@ bool login_has_ended(const struct login *l)
     return l != NULL && l->session_ms > 0 && clock_monotonic_ms() - l->done_ms > l->session_ms;
 }
 
-static bool is_stored(const struct request *req)
+bool login_holds(struct login *l, struct slice user, const struct image *img)
 {
-    struct slice user = slice_from_text(req->conn->principal->name);
-    struct scram_credential credential;
-    return req->image != NULL &&
-           (image_scram_credential(req->image, user, SCRAM_SHA_256, &credential) ||
-            image_scram_credential(req->image, user, SCRAM_SHA_512, &credential));
+    if (l == NULL || l->mechanism == NULL || img == NULL || img->index <= l->held_index)
+        return true;
+    int64_t end_ms = grounds_end_ms(&l->grounds, user, img);
+    if (end_ms == 0)
+        return false;
+    l->held_index = img->index;
+    if (login_is_delegated(l)) {
+        int64_t left_ms = MIN(end_ms - clock_wall_ms(), l->session_ms);
+        l->session_ms = MIN(l->session_ms, MAX(clock_monotonic_ms() - l->done_ms + left_ms, 1));
+    }
+    return true;
 }
 
-bool login_is_removed(const struct request *req)
+void login_expect(struct login *l, const struct image_user *next)
 {
-    return req->conn->login != NULL && req->conn->login->stored && !is_stored(req);
+    if (l != NULL)
+        grounds_expect(&l->grounds, next);
 }
 
 /* Another user with the same bit only has to connect again. */
@@ -274,8 +281,8 @@ static void succeed(struct request *req)
     access_set_groups(req->conn, sasl_exchange_groups(l->exchange));
     strangers_leave(req->conn);
     l->mechanism = sasl_exchange_mechanism(l->exchange);
-    l->delegated = sasl_exchange_is_delegated(l->exchange);
-    l->stored = l->stored || is_stored(req);
+    l->grounds = sasl_exchange_grounds(l->exchange);
+    l->held_index = 0;
     l->done_ms = clock_monotonic_ms();
     l->session_ms = sasl_exchange_end_ms(l->exchange);
     LOG_DEBUG("a client has logged in", "peer=%s listener=%s mechanism=%s user=\"%s\"",

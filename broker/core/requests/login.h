@@ -10,6 +10,8 @@
 #include "broker/core/net/net.h"
 #include "proto/messages.h"
 
+struct image;
+struct image_user;
 struct listener;
 struct login;
 struct request;
@@ -24,9 +26,11 @@ bool login_is_over(const struct login *l) ON(NET);
 bool login_is_delegated(const struct login *l) ON(NET);
 /* Returns true if the client's session is over, because it did not log in again in time. */
 bool login_has_ended(const struct login *l) ON(NET);
-/* Returns true if the cluster had a password of the request's user at the login, and has none
- * now. */
-bool login_is_removed(const struct request *req) ON(NET);
+/* Returns false if the password or the delegation token with which the client has logged in is not
+ * valid in this image. A token that ends earlier than it did shortens the session. */
+bool login_holds(struct login *l, struct slice user, const struct image *img) ON(NET);
+/* The client changes a credential of its own user (grounds_expect()). */
+void login_expect(struct login *l, const struct image_user *next) ON(NET);
 /* If the client is logging in now, it does not get in as this user. It has to connect again. */
 void login_bar(struct login *l, struct slice user) ON(NET);
 /* Returns true if the next frame is a token without a header. */

@@ -92,12 +92,21 @@ static void start_look(struct request *req)
     request_gate_pass(req);
 }
 
+/* While a controller answers this broker, its metadata tells that nobody serves yet. */
+static bool holds_in_vain(const struct request *req)
+{
+    return clock_monotonic_us() - req->start_us >= GATHERING_HOLD_MS * 1000 &&
+           deadline_late_ms(&req->parts->self->lease) >= GATHERING_HOLD_MS;
+}
+
 void request_gate_pass(struct request *req)
 {
-    if (!never_waits(req) && (awaits_start(req) || earlier_awaits_start(req)))
-        request_when_any(req, LOOK_MS, start_look);
-    else
+    if (never_waits(req) || !(awaits_start(req) || earlier_awaits_start(req)))
         lease_await(req);
+    else if (holds_in_vain(req))
+        request_refuse(req, NULL);
+    else
+        request_when_any(req, LOOK_MS, start_look);
 }
 
 int request_gate_brokers_expected(const struct request *req)

@@ -15,17 +15,22 @@
 #include "broker/core/requests/address_limits.h"
 #include "broker/core/requests/descriptors.h"
 #include "broker/core/requests/login_failures.h"
+#include "broker/core/requests/rights.h"
 #include "broker/core/requests/strangers.h"
 #include "broker/self.h"
+#include "coord/image/image_access.h"
 #include "coord/quorum/addresses.h"
 #include "coord/quorum/quorum.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/vec.h"
 #include "proto/base/work_queue.h"
 
 #define ACCEPTS_PER_TURN  64
 #define ACCEPT_PAUSE_MS   100 /* without descriptors; existing clients continue, new ones wait */
 #define IDLE_CHECK_MS_MIN 100
+#define BACKLOG           1024
+#define HELD_MAX          128
 #define WAIT_LOG_MS       60000
 
 struct listener {
@@ -36,6 +41,7 @@ struct listener {
     _Atomic int connections;
     _Atomic int64_t logins[LOGIN_ENDS];
     struct strangers strangers;
+    VEC(int) held; /* sockets that server_turn_away() closes next; the starting thread only */
     int64_t wait_logged_ms, room_made_ms;    /* accepting thread only */
     struct event *acceptable[ADDRESSES_MAX]; /* one for each socket */
     struct tls *tls;                         /* NULL: a plain listener */
@@ -51,6 +57,7 @@ struct server {
     int count;            /* without the controller listener, which is listeners[count] */
     struct listener http; /* only a name, for requests of the console */
     _Atomic unsigned next_turn;
+    int64_t logins_version;    /* server_published() only */
     struct quota_rate accepts; /* max.connection.creation.rate; accepting thread only */
     struct mutex lock;
     int wanted;              /* guarded by lock; threads that server_resize() asked for */
@@ -329,7 +336,7 @@ static void on_acceptable(evutil_socket_t fd, short what, void *arg)
 
 int server_listen(const struct listener_address *a, struct listening *sockets)
 {
-    int rc = addresses_listen(a->host, a->port, 1024, sockets);
+    int rc = addresses_listen(a->host, a->port, BACKLOG, sockets);
     if (rc < 0)
         LOG_ERROR("cannot listen, not starting",
                   "listener=%s host=%s port=%d error=\"%s\" way_out=\"stop what uses the port or "
@@ -370,12 +377,32 @@ static int listener_open(struct server *s, struct listener *l, const struct list
     return 0;
 }
 
+static void review(void *arg)
+{
+    thread_assert(&NET);
+    const struct server_parts *parts = arg;
+    for (int i = 0; i < parts->net->count; i++)
+        if (net_is_current(&parts->net->threads[i]))
+            rights_review(parts, &parts->net->threads[i]);
+}
+
+/* A thread gets this message before one about records that were written after the change. */
+void server_published(struct server *s, const struct image *img)
+{
+    struct server_parts *parts = &s->conns.parts;
+    int64_t before = s->logins_version;
+    s->logins_version = image_logins_version(img);
+    for (int i = 0; s->logins_version != before && i < parts->net->count; i++)
+        net_call(&parts->net->threads[i], review, parts);
+}
+
 static void idle_check(evutil_socket_t fd, short what, void *arg)
 {
     (void)fd, (void)what;
     thread_assert(&NET);
     const struct server_parts *parts = arg;
     int64_t idle_ms = config_number(parts->config, CONFIG_CONNECTIONS_IDLE_MS);
+    review(arg); /* for revoked certificates */
     for (int i = 0; i < parts->net->count; i++)
         if (net_is_current(&parts->net->threads[i]))
             conn_expire_idle(&parts->net->threads[i], clock_monotonic_ms(), idle_ms);
@@ -537,6 +564,41 @@ void server_accept(struct server *s)
     for (int i = 0; i < s->conns.parts.net->count; i++)
         on_thread(s, i, part_start);
     mutex_unlock(&s->lock);
+    FOR_EACH (l, s->listeners, s->count) {
+        FOR_EACH (fd, l->held.items, l->held.count)
+            hand_over(l, *fd, NULL);
+        vec_deinit(&l->held);
+    }
+}
+
+static void held_close(struct listener *l)
+{
+    FOR_EACH (fd, l->held.items, l->held.count)
+        close(*fd);
+    vec_deinit(&l->held);
+}
+
+/* The start needs descriptors, too. So the connections above a small number are closed at once. */
+static void held_take(struct listener *l, int fd)
+{
+    for (int i = 0; i < BACKLOG; i++) {
+        int client = accept4(fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        if (client < 0)
+            return;
+        if (l->held.count < HELD_MAX)
+            vec_push(&l->held, client);
+        else
+            close(client);
+    }
+}
+
+void server_turn_away(struct server *s)
+{
+    FOR_EACH (l, s->listeners, s->count) {
+        held_close(l);
+        FOR_EACH (fd, l->sockets.fds, l->sockets.count)
+            held_take(l, *fd);
+    }
 }
 
 void server_stop(struct server *s)
@@ -553,6 +615,7 @@ void server_free(struct server *s)
 {
     work_queue_free(s->conns.logins);
     for (int i = 0; i <= s->count; i++) {
+        held_close(&s->listeners[i]);
         tls_context_free(s->listeners[i].tls);
         tls_context_free(s->listeners[i].nodes);
         sasl_free(s->listeners[i].sasl);

@@ -27,6 +27,10 @@ int server_check(const struct config *config) MUST_CHECK;
 int server_listen(const struct listener_address *a, struct listening *sockets) MUST_CHECK;
 /* Starts to accept clients. Call it once the node can serve their requests. */
 void server_accept(struct server *s);
+/* Before that, connections wait. This closes those that already waited at the last call. */
+void server_turn_away(struct server *s);
+/* Closes the connections whose logins the image has ended (rights.h). One thread at a time. */
+void server_published(struct server *s, const struct image *img);
 /* Applies a new num.network.threads. Existing connections are spread over the new number of
  * threads. */
 void server_resize(struct server *s, int threads);

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "broker/core/cluster/barrier.h"
+#include "broker/core/cluster/gathering.h"
 #include "broker/core/cluster/wiring.h"
 #include "broker/observe/audit/audit.h"
 #include "broker/observe/events/events.h"
@@ -55,7 +56,12 @@ static bool has_joined(struct registry *r)
 
 void registry_call_await_start(struct registry_call *c)
 {
-    int64_t end_ms = c->deadline_ms - CALL_TIMEOUT_MS + JOIN_WAIT_MS;
+    struct quorum_status status;
+    if (has_joined(c->r))
+        return;
+    quorum_status(c->r->services.quorum, &status);
+    bool holds = gathering_holds_clients(c->r->services.config, &status);
+    int64_t end_ms = c->deadline_ms - CALL_TIMEOUT_MS + (holds ? JOIN_WAIT_MS : GATHERING_HOLD_MS);
     while (!has_joined(c->r) && !c->r->stopping && clock_monotonic_ms() < end_ms)
         usleep(JOIN_LOOK_US);
 }

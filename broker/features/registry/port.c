@@ -5,6 +5,7 @@
 #include "broker/core/http/http.h"
 #include "broker/core/http/visitor.h"
 #include "broker/core/requests/descriptors.h"
+#include "broker/core/requests/rights.h"
 #include "broker/features/registry/call.h"
 #include "proto/base/logging.h"
 
@@ -65,6 +66,9 @@ static bool login_check(struct port_call *p)
             d, REGISTRY_DENIED,
             "This cluster requires client certificates. The registry needs one, too. Use https in "
             "schema.registry.listener, with ssl.client.auth and the listener's truststore.");
+    if ((v.doors->has_sasl || config_text(d->r->services.config, CONFIG_AUTHORIZER) != NULL) &&
+        rights_are_old(d->r->services.self))
+        return decision_fail(d, REGISTRY_UNAVAILABLE, RIGHTS_OLD);
     visitor_check(&v, (const char *)p->authorization.data);
     p->call.request.user = v.user;
     p->call.request.groups = v.groups;

@@ -28,13 +28,11 @@ static struct slice resource_of(struct buffer *text, struct slice user)
     return buffer_slice(text);
 }
 
-/* A client that came with a token gets no further ones, or its access would never end. The same
- * holds for the open connection of a deleted user. */
+/* A client that came with a token gets no further ones, or its access would never end. */
 static enum error_code check_client(const struct request *req)
 {
     thread_assert(&NET);
-    if (slice_equal(user_of(req), PRINCIPAL_ANONYMOUS) || login_is_delegated(req->conn->login) ||
-        login_is_removed(req))
+    if (slice_equal(user_of(req), PRINCIPAL_ANONYMOUS) || login_is_delegated(req->conn->login))
         return ERR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
     struct slice secret = delegation_rules_of(req->parts->config).secret;
     if (secret.size == 0 || delegation_proof_of(secret, USER).refused)

@@ -11,12 +11,10 @@
 #include "broker/core/access/principal.h"
 #include "broker/core/requests/catch_up.h"
 #include "broker/core/requests/login.h"
-#include "broker/core/requests/submissions.h"
+#include "broker/handlers/access/user_tokens.h"
 #include "broker/node.h"
 #include "broker/web_port.h"
-#include "coord/image/image_access.h"
 #include "coord/image/level.h"
-#include "coord/metadata/command.h"
 
 #define BROKER_MS 3000
 
@@ -152,23 +150,11 @@ static void tokens_ended(struct request *req)
         request_reply(req);
 }
 
-/* A user knows the password of a token that it asked for, whoever owns the token. */
 static void tokens_end(struct request *req, struct slice user) ON(NET)
 {
     int64_t timeout_ms = config_number(req->parts->config, CONFIG_REQUEST_TIMEOUT_MS);
     struct submissions *all = submissions_new(req, timeout_ms, tokens_ended);
-    int count;
-    const struct image_token *tokens = image_tokens(req->image, &count);
-    FOR_EACH (token, tokens, count) {
-        struct buffer command = {0};
-        if (!slice_equal(token->owner, user) && !slice_equal(token->requester, user))
-            continue;
-        command_encode_expire_token(
-            &command, &(struct expire_token){.id = token->id,
-                                             .expiry_ms = -1,
-                                             .time_ms = self_wall_ms(req->parts->self)});
-        submissions_add_custom(req, all, &command, token_ended, NULL);
-    }
+    user_tokens_end(req, all, user, token_ended, NULL);
     submissions_end(req, all);
 }
 

@@ -1,10 +1,12 @@
 /* DescribeUserScramCredentials and AlterUserScramCredentials (KIP-554). The client sends salted
  * passwords. The metadata gets keys that are made of them, and no answer has any of these. */
+#include "broker/core/access/principal.h"
 #include "broker/core/access/users/user_changes.h"
 #include "broker/core/requests/access.h"
+#include "broker/core/requests/login.h"
 #include "broker/core/requests/named.h"
 #include "broker/core/requests/request.h"
-#include "broker/core/requests/submissions.h"
+#include "broker/handlers/access/user_tokens.h"
 #include "broker/node.h"
 #include "coord/metadata/command.h"
 #include "proto/base/rng.h"
@@ -81,6 +83,32 @@ HANDLER(describe_user_scram_credentials)
     request_reply(req);
 }
 
+/* Whether the change deletes exactly the credentials that the user has. */
+static bool deletes_user(const struct image *img, const struct user_change *change)
+{
+    struct scram_credential unused;
+    int held = 0;
+    if (img == NULL)
+        return false;
+    for (int mechanism = SCRAM_SHA_256; mechanism <= SCRAM_SHA_512; mechanism++)
+        held += image_scram_credential(img, change->name, mechanism, &unused);
+    FOR_EACH (user, change->users, change->users_count)
+        if (user->credential.stored_key.size > 0 ||
+            !image_scram_credential(img, change->name, user->mechanism, &unused))
+            return false;
+    return change->users_count == held;
+}
+
+static void changed(struct request *req, void *arg, enum error_code err, struct slice value)
+{
+    (void)req;
+    struct alter_user_scram_credentials_result *o = arg;
+    if (err == ERR_NONE || err == ERR_DELEGATION_TOKEN_NOT_FOUND)
+        return;
+    o->error_code = (int16_t)err;
+    o->error_message = value;
+}
+
 HANDLER(alter_user_scram_credentials)
 {
     thread_assert(&NET);
@@ -101,11 +129,17 @@ HANDLER(alter_user_scram_credentials)
                                                : slice_from_text(changes[i].reason);
         if (o->error_code != ERR_NONE)
             continue;
+        /* The tokens come first. After a failure in between, the deletion can be repeated. */
+        if (deletes_user(req->image, &changes[i]))
+            user_tokens_end(req, all, o->user, changed, o);
+        if (slice_equals_text(o->user, request_principal(req)->name))
+            FOR_EACH (user, changes[i].users, changes[i].users_count)
+                login_expect(req->conn->login, user);
         struct buffer command = {0};
         command_encode_alter_users(&command,
                                    &(struct alter_users){changes[i].users, changes[i].users_count,
                                                          slice_of(secret, SCRAM_SECRET_SIZE)});
-        submissions_add(req, all, &command, &o->error_code, &o->error_message);
+        submissions_add_custom(req, all, &command, changed, o);
     }
     submissions_end(req, all);
 }

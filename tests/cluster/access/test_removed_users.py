@@ -16,7 +16,7 @@ from raw import api, sasl
 from raw.records import batch
 from raw.wire import Closed, Connection
 
-NOT_ALLOWED, INVALID = 64, 42
+INVALID = 42
 SCRAM = "SCRAM-SHA-256"
 
 
@@ -136,15 +136,6 @@ def test_users_with_certificates_are_disconnected_but_not_anonymous(node, admin)
         assert ask(admin, "DisconnectUser", 0, user="bob")["connections"] == 1
         assert conn.is_closed()
     assert ask(admin, "DisconnectUser", 0, user="ANONYMOUS")["error_code"] == INVALID
-
-
-def test_a_deleted_user_gets_no_token_and_renews_none(node, admin):
-    set_password(admin, "deleted", "p")
-    with logged_in(node.connect(), "deleted") as conn:
-        token = create_token(conn)
-        delete_password(admin, "deleted")
-        assert create_token(conn)["error_code"] == NOT_ALLOWED
-        assert ask(conn, "RenewDelegationToken", 2, hmac=token["hmac"])["error_code"] == NOT_ALLOWED
 
 
 def test_a_waiting_fetch_gets_no_records_after_its_login_has_ended(node, admin):

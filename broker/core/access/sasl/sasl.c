@@ -9,6 +9,7 @@
 #include "broker/core/access/principal_rules.h"
 #include "broker/core/access/sasl/kerberos.h"
 #include "broker/core/access/sasl/sasl_internal.h"
+#include "broker/core/access/users/grounds.h"
 #include "coord/image/image.h"
 
 #define SESSION_MS_MIN 1500      /* clients may log in again after a second */
@@ -168,9 +169,13 @@ struct slice sasl_exchange_groups(const struct sasl_exchange *x)
     return buffer_slice(&x->groups);
 }
 
-bool sasl_exchange_is_delegated(const struct sasl_exchange *x)
+struct grounds sasl_exchange_grounds(const struct sasl_exchange *x)
 {
-    return x->scram.delegated;
+    if (x->scram.delegated)
+        return grounds_of_token(buffer_slice(&x->scram.user));
+    if (!x->scram.known)
+        return (struct grounds){0};
+    return grounds_of_password(x->scram.mechanism, &x->scram.keys, x->mechanism == &sasl_plain);
 }
 
 const char *sasl_exchange_mechanism(const struct sasl_exchange *x)

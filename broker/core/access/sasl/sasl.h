@@ -12,6 +12,7 @@
 
 #define SASL_WAIT_MS 100
 
+struct grounds;
 struct image;
 struct provider;
 struct sasl;
@@ -63,8 +64,8 @@ struct slice sasl_exchange_user(const struct sasl_exchange *x);
 /* After SASL_DONE: the user's groups, as in struct access_client. */
 struct slice sasl_exchange_groups(const struct sasl_exchange *x);
 const char *sasl_exchange_mechanism(const struct sasl_exchange *x);
-/* Returns true if the client shows a delegation token. */
-bool sasl_exchange_is_delegated(const struct sasl_exchange *x);
+/* After SASL_DONE: what the login rests on. */
+struct grounds sasl_exchange_grounds(const struct sasl_exchange *x);
 /* After SASL_FAILED: for the client, without telling whether the user exists. */
 const char *sasl_exchange_message(const struct sasl_exchange *x);
 /* After SASL_FAILED and SASL_LATER: for the log. */
