@@ -70,14 +70,12 @@ bool login_holds(struct login *l, struct slice user, const struct image *img)
 {
     if (l == NULL || l->mechanism == NULL || img == NULL || img->index <= l->held_index)
         return true;
-    int64_t end_ms = grounds_end_ms(&l->grounds, user, img);
-    if (end_ms == 0)
+    int64_t left_ms = grounds_end_ms(&l->grounds, user, img) - clock_wall_ms();
+    if (left_ms <= 0)
         return false;
     l->held_index = img->index;
-    if (login_is_delegated(l)) {
-        int64_t left_ms = MIN(end_ms - clock_wall_ms(), l->session_ms);
-        l->session_ms = MIN(l->session_ms, MAX(clock_monotonic_ms() - l->done_ms + left_ms, 1));
-    }
+    if (left_ms < l->session_ms)
+        l->session_ms = MIN(l->session_ms, clock_monotonic_ms() - l->done_ms + left_ms);
     return true;
 }
 
