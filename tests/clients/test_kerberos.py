@@ -140,6 +140,16 @@ def test_a_client_without_headers_logs_in_and_its_ticket_counts_once(node, kdc, 
         assert sasl.authenticate(conn, ticket)[0] == sasl.FAILED
 
 
+def test_a_session_ends_with_its_ticket(node, kdc):
+    kdc.log_in("alice", kdc.keytab("alice"))
+    client = Initiator(SERVICE, False)
+    with node.connect() as conn:
+        assert sasl.handshake(conn, "GSSAPI")[0] == 0
+        assert client.unwrap(sasl.authenticate(conn, client.step(b""))[2]) == b"\1\0\0\0"
+        answer = ask(conn, "SaslAuthenticate", 1, auth_bytes=client.wrap(b"\1\0\0\0"))
+    assert 23 < answer["session_lifetime_ms"] / 3_600_000 < 25  # the KDC's tickets last a day
+
+
 @pytest.mark.parametrize("token", [b"", b"\0alice\0secret", b"\x60\x82\xff\xff" + bytes(60000)],
                          ids=["empty", "password", "long"])
 def test_what_is_no_ticket_is_refused(node, token):

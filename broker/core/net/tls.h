@@ -74,6 +74,8 @@ int32_t tls_conn_node(const struct tls_conn *c);
 int32_t tls_node_behind(struct tls *nodes, const struct tls_conn *c);
 /* Whether a list that came after the handshake names the other side's certificate. */
 bool tls_has_revoked(struct tls *t, const struct tls_conn *c);
+/* Whether the certificate that says who the other side is has expired. */
+bool tls_conn_has_expired(const struct tls_conn *c, int64_t wall_ms);
 /* Appends the subject of a peer for which one of these two has returned an id. */
 void tls_node_subject(const struct tls_conn *c, struct buffer *out);
 /* Appends the subject of the other side's certificate. Returns false if it was not asked for one,

@@ -165,6 +165,13 @@ bool tls_conn_is_revoked_by(const struct tls_conn *c, const SSL_CTX *newest)
            tls_revoked_any(SSL_CTX_get_cert_store(newest), SSL_get0_verified_chain(c->ssl));
 }
 
+bool tls_conn_has_expired(const struct tls_conn *c, int64_t wall_ms)
+{
+    X509 *certificate = c->asks ? certificate_of(c) : NULL;
+    return certificate != NULL &&
+           ASN1_TIME_cmp_time_t(X509_get0_notAfter(certificate), (time_t)(wall_ms / 1000)) == -1;
+}
+
 bool tls_conn_subject(const struct tls_conn *c, struct buffer *out)
 {
     X509 *certificate = c->asks ? certificate_of(c) : NULL;

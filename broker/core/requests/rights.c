@@ -88,13 +88,22 @@ static bool only_administers(const struct conn *c)
     return !list_is_empty(&c->requests);
 }
 
+/* A renewal that was forgotten must not cut the links between brokers. */
+static bool is_client(const struct conn *c)
+{
+    return c->principal->node < 0 && !c->of_broker;
+}
+
 void rights_review(const struct server_parts *parts, struct net_thread *thread)
 {
     struct image *img = quorum_image(parts->quorum);
+    int64_t wall_ms = self_wall_ms(parts->self);
     LIST_FOR_EACH (c, &thread->conns, struct conn, link) {
         struct tls *tls = listener_tls(c->listener);
         if (tls != NULL && tls_has_revoked(tls, c->tls))
             conn_close(c, "its certificate is revoked");
+        else if (tls != NULL && is_client(c) && tls_conn_has_expired(c->tls, wall_ms))
+            conn_close(c, "its certificate has expired");
         else if (!holds(c, img) && only_administers(c))
             CONTAINER_OF(c->requests.prev, struct request, link)->close_after = true;
         else if (!holds(c, img))

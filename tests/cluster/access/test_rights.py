@@ -1,6 +1,7 @@
 """Access ends with the right, also on connections that are open."""
 import base64
 import contextlib
+import ssl
 import subprocess
 
 import pytest
@@ -10,10 +11,10 @@ from certificates import Authority
 from commands import BINARY
 from guarded import Guarded, acl, create_acls, guarded_node, set_password
 from messages import APIS, ask
-from millrace_cluster import until
+from millrace_cluster import SLOWER, until
 from raw import api, sasl
 from raw.records import batch
-from raw.wire import Closed
+from raw.wire import Closed, Connection
 
 FETCH = APIS["Fetch"].key
 SCRAM = "SCRAM-SHA-256"
@@ -149,7 +150,7 @@ def test_a_consumer_is_told_that_its_login_fails(node, admin):
         assert until(lambda: consumer.poll(0.1) or KafkaError._AUTHENTICATION in errors) is True
 
 
-def test_a_certificate_is_named_by_its_rule_and_ends_when_it_is_revoked(make_cluster, tmp_path):
+def test_a_certificate_is_named_by_its_rule_and_ends_with_its_validity(make_cluster, tmp_path):
     lists = tmp_path / "revoked.pem"
     lists.write_bytes(Authority(tmp_path / "other", "other").revoke().read_bytes())
     node = Guarded(make_cluster(0, ssl_crl_location=lists, connection_login_timeout_ms=4000,
@@ -158,4 +159,9 @@ def test_a_certificate_is_named_by_its_rule_and_ends_when_it_is_revoked(make_clu
         assert [ask(conn, "DescribeUserScramCredentials", 0)["error_code"]
                 for conn in (kept, stolen)] == [0, CLUSTER_AUTHORIZATION_FAILED]
         lists.write_bytes(node.authority.revoke(node.authority.folder / "adm-in.pem").read_bytes())
-        assert stolen.is_closed() and api.api_versions(kept).error == 0
+        tls = ssl.create_default_context(cafile=node.authority.file)
+        tls.load_cert_chain(node.authority.sign_for("short-lived", -60, 3 * SLOWER))
+        with Connection(node.address("SSL"), tls=tls) as brief:
+            assert api.api_versions(brief).error == 0
+            assert stolen.is_closed() and brief.is_closed()
+        assert api.api_versions(kept).error == 0

@@ -45,6 +45,7 @@ struct kerberos_login {
     enum step step;
     gss_ctx_id_t context;
     struct buffer client;
+    OM_uint32 left_s;
     char reason[KERBEROS_REASON_MAX];
 };
 
@@ -195,7 +196,7 @@ static enum kerberos_progress ticket_take(struct kerberos_login *l, struct slice
     OM_uint32 minor, ignored, flags = 0;
     OM_uint32 major = l->library->gss_accept_sec_context(&minor, &l->context, l->kerberos->keys,
                                                          &in, GSS_C_NO_CHANNEL_BINDINGS, &name,
-                                                         NULL, &out, &flags, NULL, NULL);
+                                                         NULL, &out, &flags, &l->left_s, NULL);
     bool proves = out.length > 0;
     if (major == GSS_S_COMPLETE)
         major = l->library->gss_display_name(&minor, name, &text, NULL);
@@ -260,6 +261,11 @@ void kerberos_login_free(struct kerberos_login *l)
 struct slice kerberos_login_client(const struct kerberos_login *l)
 {
     return buffer_slice(&l->client);
+}
+
+int64_t kerberos_login_left_ms(const struct kerberos_login *l)
+{
+    return (int64_t)l->left_s * 1000;
 }
 
 const char *kerberos_login_reason(const struct kerberos_login *l)

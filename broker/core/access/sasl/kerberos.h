@@ -34,4 +34,6 @@ enum kerberos_progress kerberos_login_take(struct kerberos_login *l, struct slic
                                            struct buffer *answer) MUST_CHECK;
 /* Such as alice@ACME.EXAMPLE; empty until a ticket was accepted. KERBEROS_DONE proves it. */
 struct slice kerberos_login_client(const struct kerberos_login *l);
+/* After KERBEROS_DONE: how long the ticket still counts, with the skew that krb5.conf allows. */
+int64_t kerberos_login_left_ms(const struct kerberos_login *l);
 const char *kerberos_login_reason(const struct kerberos_login *l); /* after KERBEROS_FAILED */

@@ -24,6 +24,7 @@ static enum sasl_progress work(struct sasl_exchange *x)
         principal_rules_apply_kerberos(x->sasl->kerberos_rules, kerberos_realm(x->sasl->kerberos),
                                        client, &x->user)) {
         x->silent = true;
+        sasl_limit_session(x, kerberos_login_left_ms(x->kerberos), 0);
         return SASL_DONE;
     }
     buffer_clear(&x->user);
