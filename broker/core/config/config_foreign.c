@@ -1,7 +1,6 @@
 /* Settings that Apache Kafka has and this broker does not. */
 #include "broker/core/config/config_foreign.h"
 
-#include <fnmatch.h>
 #include <stdio.h>
 
 #include "broker/core/config/config.h"
@@ -34,19 +33,18 @@ static const struct {
     const char *name;
     const char *right;
 } GUARDS[] = {
-    {"tls.client.auth", "the name that Kafka gives it, ssl.client.auth"}, /* Bitnami's image */
-    {"tls.*.client.auth", "the name that Kafka gives it, listener.name.NAME.ssl.client.auth"},
-    {"ssl.engine.factory.class", NO_CLASSES},
-    {"security.providers", NO_CLASSES},
-    {"create.topic.policy.class.name", NO_CLASSES},
-    {"alter.config.policy.class.name", NO_CLASSES},
+    {"ssl.engine.factory.class", NO_CLASSES},       {"security.providers", NO_CLASSES},
+    {"create.topic.policy.class.name", NO_CLASSES}, {"alter.config.policy.class.name", NO_CLASSES},
     {"client.quota.callback.class", NO_CLASSES},
 };
 
 const char *config_foreign_guard(const char *name)
 {
+    /* Bitnami's image has tls.client.auth, and tls.NAME.client.auth for one listener. */
+    if (strncmp(name, "tls.", 4) == 0 && strstr(name, ".client.auth") != NULL)
+        return "Kafka's name for it, ssl.client.auth or listener.name.NAME.ssl.client.auth";
     FOR_EACH (guard, GUARDS, ARRAY_COUNT(GUARDS))
-        if (fnmatch(guard->name, name, 0) == 0)
+        if (strcmp(guard->name, name) == 0)
             return guard->right;
     return NULL;
 }
