@@ -248,7 +248,7 @@ static enum cluster_start start_judge(struct node *n, const struct image *img, i
                                                                      : CLUSTER_STARTED;
 }
 
-/* Clients that wait at a port which is not served yet may have the addresses of brokers that serve. */
+/* Clients that wait at a port which is not served yet may know other brokers that serve. */
 static void turn_away_when_due(struct node *n, int64_t *turned_ms)
 {
     struct quorum_status status;

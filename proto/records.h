@@ -138,9 +138,9 @@ struct record_iter {
  * 0, -EBADMSG, -E2BIG (more than limit_bytes) or -ENOTSUP (unknown codec). */
 int batch_body(struct slice batch, const struct batch_header *h, size_t limit_bytes,
                struct buffer *scratch, struct slice *body) MUST_CHECK;
-/* The same for a batch of a log, on threads of which there are many. Such work cannot be refused, so
- * it waits instead: only one thread of the process has a body above CODEC_FREE_BYTES at a time. Its
- * turn lasts until batch_turn_end(), or its next call. Meanwhile it must wait for nothing. */
+/* The same for a batch of a log, on threads of which there are many. Such work cannot be refused,
+ * so it waits: only one thread of the process has a body above CODEC_FREE_BYTES at a time. Its turn
+ * lasts until batch_turn_end(), or its next call. Meanwhile it must wait for nothing. */
 int batch_body_in_turn(struct slice batch, const struct batch_header *h, size_t limit_bytes,
                        struct buffer *scratch, struct slice *body) MUST_CHECK;
 void batch_turn_end(struct buffer *scratch); /* a small `scratch` keeps its memory */

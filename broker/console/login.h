@@ -19,6 +19,6 @@ bool login_check(struct call *c) MUST_CHECK;
 void login_leave(struct call *c);
 /* For streams: fails the call if the login has ended meanwhile. */
 bool login_lasts(struct call *c) MUST_CHECK;
-/* Fails the call if this node no longer trusts its users and ACLs, unless a super user only asks for
- * a description (broker/core/requests/rights.h). */
+/* Fails the call if this node no longer trusts its users and ACLs, unless a super user only asks
+ * for a description (broker/core/requests/rights.h). */
 bool login_is_trusted(struct call *c, bool describes);

@@ -5,8 +5,8 @@
  * of a connection stay in their order. Exempt are logins, requests for a replica, whose refusals
  * make clients look again, and whatever an operator needs to see why a start takes long.
  *
- * A node that does not know whether other brokers serve holds a client for GATHERING_HOLD_MS only. Then it
- * closes the connection, so that the client tries its next address.
+ * A node that does not know whether other brokers serve holds a client for GATHERING_HOLD_MS only.
+ * Then it closes the connection, so that the client tries its next address.
  *
  * A broker that is short of processor time may lose its lease for a moment (self.h). It must not
  * answer for its groups meanwhile. After a refusal, most clients look for the coordinator and ask

@@ -141,9 +141,11 @@ def test_a_consumer_is_told_that_its_login_fails(node, admin):
     consumer = Consumer({"bootstrap.servers": node.address("SASL_PLAINTEXT"), "group.id": "g",
                          "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": SCRAM,
                          "sasl.username": "carol", "sasl.password": "old", "log_level": 0,
-                         "enable.auto.commit": False, "error_cb": lambda e: errors.append(e.code())})
+                         "enable.auto.commit": False,
+                         "error_cb": lambda error: errors.append(error.code())})
     with contextlib.closing(consumer):
-        consumer.assign([TopicPartition("t", 0, api.produce(admin, "t", batch([b"x"])).base_offset)])
+        first = api.produce(admin, "t", batch([b"x"])).base_offset
+        consumer.assign([TopicPartition("t", 0, first)])
         assert until(lambda: consumer.poll(0.1)).value() == b"x"
         delete(admin, "carol")
         api.produce(admin, "t", batch([b"secret"]))

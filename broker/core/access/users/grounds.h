@@ -1,5 +1,5 @@
 /*
- * What a login rests on: a password of the metadata, or a delegation token. It ends with that. Pure.
+ * What a login rests on: a password of the metadata, or a delegation token. Pure.
  */
 #pragma once
 

@@ -21,12 +21,12 @@ struct scram_keys {
 
 /* `mechanism` is enum scram_mechanism (coord/image/image_access.h), in all functions. */
 size_t scram_hash_size(int mechanism);
-/* The keyed hash (HMAC) of the mechanism. `out` has room for scram_hash_size(). In FIPS mode OpenSSL
- * may refuse a short key. Then it returns false, and `out` is random, so that it equals nothing. */
+/* The keyed hash (HMAC) of the mechanism. `out` has room for scram_hash_size(). In FIPS mode
+ * OpenSSL may refuse a short key. Then it returns false, and `out` is random and equals nothing. */
 bool scram_hmac(int mechanism, struct slice key, struct slice text, uint8_t *out);
 void scram_hash(int mechanism, struct slice text, uint8_t *out);
-/* Takes milliseconds, so it must not run on a NET thread. It fails as scram_hmac() does, for a short
- * password or salt. */
+/* Takes milliseconds, so it must not run on a NET thread. It fails as scram_hmac() does, for a
+ * short password or salt. */
 bool scram_salt(int mechanism, struct slice password, struct slice salt, int32_t iterations,
                 uint8_t *salted);
 #define SCRAM_REFUSED "OpenSSL refuses this password; in FIPS mode it needs 8 bytes or more"
