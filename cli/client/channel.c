@@ -375,6 +375,8 @@ static int versions_ask(const struct login_rules *r, struct channel *c, struct b
     return rc < 0 ? rc : -EPROTO;
 }
 
+#define HELD_MS_MIN 1500
+
 int channel_open(const struct login_rules *r, const char *host, int32_t port, struct channel **out,
                  struct buffer *why)
 {
@@ -383,10 +385,17 @@ int channel_open(const struct login_rules *r, const char *host, int32_t port, st
     *c = (struct channel){.host = mem_strdup(host), .port = port, .fd = -1, .rules = *r};
     arena_init(&c->versions_arena, 0);
     int rc = connect_any(c, deadline_ms, why);
+    int64_t connected_ms = clock_monotonic_ms();
+    size_t said = why->size;
     if (rc == 0 && r->tls != NULL)
         rc = encrypt(r, c, deadline_ms, why);
     if (rc == 0)
         rc = versions_ask(r, c, why);
+    if (is_closed(rc) && clock_monotonic_ms() - connected_ms >= HELD_MS_MIN) {
+        why->size = said;
+        buffer_printf(why, "it took the connection, and closed it later without an answer");
+        rc = -ETIMEDOUT;
+    }
     if (rc == 0 && r->sasl != NULL)
         rc = login(r, c, why);
     if (rc < 0) {

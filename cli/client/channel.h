@@ -45,7 +45,8 @@ struct channel {
 /* Prepares the rules from the settings. Returns an exit status after saying what is wrong. */
 int login_rules_read(struct login_rules *r, struct settings *s) MUST_CHECK;
 
-/* Returns 0, or -errno with the reason in `why`. -EACCES: the broker refused the credentials. */
+/* Returns 0, or -errno with the reason in `why`. -EACCES: the broker refused the credentials.
+ * -ETIMEDOUT may come early: a node that has not reached its cluster closes after some seconds. */
 int channel_open(const struct login_rules *r, const char *host, int32_t port, struct channel **out,
                  struct buffer *why) MUST_CHECK;
 /* NULL is allowed. */

@@ -13,7 +13,6 @@
 #define CONNECT_AGAIN_MS   3000
 #define REPLACE_MS         500 /* for each step of a connection to a better broker */
 #define REPLACE_PAUSES     10  /* after a failed try, it waits for so many times its duration */
-#define HELD_MS_MIN        1500
 #define METADATA_VERSION   12
 
 /* A wrong address behind a good one only gives a warning, because it may never be needed. */
@@ -47,8 +46,8 @@ static int first_open(struct cluster *c, struct buffer *why, bool *is_starting)
         buffer_printf(why, "%s%s:%d: ", why->size > 0 ? "; " : "", a->host, a->port);
         int64_t began_ms = clock_monotonic_ms();
         int rc = channel_open(&c->rules, a->host, a->port, &c->first, why);
-        *is_starting |= (rc == -ECONNRESET || rc == -EPROTO) && c->awaits_start &&
-                        clock_monotonic_ms() - began_ms >= HELD_MS_MIN;
+        *is_starting |= rc == -ETIMEDOUT && c->awaits_start &&
+                        clock_monotonic_ms() - began_ms < c->rules.connect_ms / 2;
         if (rc == 0 || rc == -EACCES)
             return rc == 0 ? STATUS_DONE : STATUS_DENIED;
     }

@@ -115,6 +115,8 @@ def test_a_node_that_starts_alone_holds_a_client_for_a_few_seconds(cluster):
     subprocess.run([BINARY, "topic", "list", "-b", f"{cluster.address(3)},{cluster.address(1)}"],
                    check=True)
     assert time.monotonic() - began_at < HELD_S + 1
+    told = subprocess.run([BINARY, "doctor", "-b", cluster.address(3)], text=True, check=False)
+    assert "while it waits for its quorum" in told.stdout
 
 
 def test_a_command_outlasts_a_restart_that_is_slow(cluster):
