@@ -328,11 +328,23 @@ static int options_read(struct input *in, struct cluster *c, const struct args *
     return status == STATUS_DONE ? headers_read(in, a) : status;
 }
 
+/* With another hash, a key's records would be in two partitions, and lose their order. */
+static int partitioner_check(const struct input *in, const struct cluster *c, const struct args *a)
+{
+    const char *partitioner = setting(&c->settings, "partitioner");
+    bool has_keys = arg(a, "key-delimiter") || arg(a, "with-key") || arg(a, "json");
+    if (!has_keys || in->partition >= 0 || partitioner == NULL ||
+        strncasecmp(partitioner, "fnv1a", 5) != 0)
+        return STATUS_DONE;
+    return say(STATUS_USAGE, "partitioner=%s is not supported. Choose another one, or --partition",
+               partitioner);
+}
+
 int run_produce(struct cluster *c, const struct args *a)
 {
     static struct input in;
     struct records_producer *p = &in.producer;
-    int status = options_read(&in, c, a);
+    int status = options_read(&in, c, a) ?: partitioner_check(&in, c, a);
     if (status == STATUS_DONE)
         status = encoders_open(&in, c, a);
     if (status == STATUS_DONE)

@@ -165,6 +165,9 @@ def test_a_partitioner_that_is_missing_here_is_named_by_the_producer(node):
     assert run("topic", "list", *words).returncode == 0
     done = run("produce", node.create_topic("any", replicas=1), *words, stdin="a\n")
     assert done.returncode == 0 and "murmur2_random is used" in done.stderr
+    assert run("produce", "any", "-K:", *words, stdin="k:b\n").returncode == USAGE
+    assert run("produce", "any", "-K:", "-p", 0, *words, stdin="k:c\n").returncode == 0
+    assert [record["value"] for record in stored(node, "any")] == ["a", "c"]
 
 
 def log_in(node, tmp_path, lines, encoding="utf-8", **variables):
