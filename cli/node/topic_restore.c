@@ -505,7 +505,8 @@ static int source_load(struct returning *k, const struct args *a, const struct c
 
 static int rehearse(struct returning *k)
 {
-    return topic_create(k, &k->topic, true) ?: topic_open(k, true) ?: parts_read(k, learn, learn_end);
+    int status = topic_create(k, &k->topic, true) ?: topic_open(k, true);
+    return status ?: parts_read(k, learn, learn_end);
 }
 
 int run_topic_restore(struct cluster *c, const struct args *a)

@@ -13,7 +13,8 @@ enum queue_hold {
 enum queue_hold queue_hold_of(const struct image *img, struct slice group);
 /* Fills an empty map, which is valid as long as the image. */
 void queue_holds_read(const struct image *img, struct map *holds);
-/* Of the rows that hold all of this partition, the one with the lowest start. NULL: there is none. */
+/* Of the rows with QUEUE_HOLDS_ALL in this partition, the one with the lowest start. NULL: there is
+ * none. */
 const struct image_share *queue_holds_find(const struct map *holds, struct uuid topic_id,
                                            int32_t partition);
 /* The same for QUEUE_HOLDS_DELAYED. */

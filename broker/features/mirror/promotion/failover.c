@@ -102,7 +102,8 @@ static struct plan plan_make(struct mirror_task *task, const struct image_topic 
         if (point != NULL)
             task_note(task,
                       "Topic " SLICE_FMT
-                      " was stopped, so it is not in the failover point. It keeps its records.",
+                      " was stopped, so it is not in the failover point. It keeps its records, "
+                      "and may lack its part of a transaction.",
                       SLICE_ARG((*topic)->name));
     }
     /* The leaders may have gone on copying while the controller could not reach the source. */
