@@ -267,7 +267,9 @@ void cluster_init(struct cluster *c, struct world *w, char name, const struct cl
 {
     *c = (struct cluster){w,           name,           w->plan.stores[name - 'A'], metadata_new(),
                           .epoch = -1, .cut_epoch = -1};
-    SUBMIT(c, form_cluster, form_cluster, slice_of(&c->name, 1), .level = w->plan.level);
+    struct image_config minimum = {SLICE("min.insync.replicas"), SLICE("1")}; /* as in the plan */
+    SUBMIT(c, form_cluster, form_cluster, slice_of(&c->name, 1), .configs = &minimum,
+           .configs_count = 1, .level = w->plan.level);
     if (c->has_store)
         metadata_load_resource(c->m, RESOURCE_TIER, TIER_RESOURCE,
                                (struct image_config){SLICE(TIER_STORES), SLICE("id")});
