@@ -180,6 +180,8 @@ struct log_read_limits {
     bool at_least_one;  /* the first batch is returned even when larger than bytes_max (KIP-74) */
     int32_t memory_max; /* a range up to this size may be in memory instead of a file */
     bool tells_end;     /* the read sets end_offset */
+    /* Batches that were appended after this time need no check. 0: all do. */
+    int64_t new_since_ms;
 };
 
 /* Tombstones and transaction markers that compaction has removed (log_purges.h). */
@@ -196,7 +198,10 @@ struct log_read {
     int64_t tiered_end;   /* not 0: the range is from the store, and ends at this offset */
     bool is_full;         /* the next batch does not fit into bytes_max */
     bool is_behind;       /* a later segment has offsets that may be read */
-    bool unread;          /* these bytes were not read since the log was opened: see first_read.h */
+    /* So many bytes at the range's end may have come from a disk: see read_check.h. They begin at
+     * unchecked_offset. */
+    int32_t unchecked_size;
+    int64_t unchecked_offset;
     /* How often the log was truncated; a later truncation may have changed the bytes. */
     int64_t truncations;
     struct log_purges purges; /* as they were at this read */

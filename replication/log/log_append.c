@@ -8,10 +8,23 @@
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
 #include "proto/base/waiting.h"
+#include "replication/log/files/page_cache.h"
 
 void log_clear_marks(struct log *log)
 {
     log->marks_begin = log->marks_end;
+    log->moments[0] = log->moments[1] = (struct log_moment){0};
+}
+
+/* With two moments, one is always early enough for what was appended in the last half of
+ * PAGES_TRUSTED_MS, unless the appends have paused. */
+static void note_moment(struct log *log, int64_t offset, int64_t now_ms)
+{
+    int64_t age_ms = now_ms - log->moments[1].ms;
+    if (age_ms >= 0 && age_ms < PAGES_TRUSTED_MS / 2)
+        return;
+    log->moments[0] = log->moments[1];
+    log->moments[1] = (struct log_moment){offset, now_ms};
 }
 
 int log_add_segment(struct log *log, int64_t base_offset, int64_t now_ms)
@@ -182,6 +195,7 @@ static enum error_code note_batch(struct log *log, const struct batch_header *h,
         (struct log_mark){h->base_offset, batch_last_offset(h), position};
     if (log->marks_end - log->marks_begin > LOG_MARKS)
         log->marks_begin = log->marks_end - LOG_MARKS;
+    note_moment(log, active->end_offset, now_ms);
     int err = segment_note(active, h, position, log->config.index_interval_bytes);
     int txns_err = log_note_producer(log, active, h, batch, now_ms);
     if (err == 0 || fs_error_passes(err))

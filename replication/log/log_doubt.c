@@ -23,11 +23,6 @@ void log_end_doubt(struct log *log)
     log->doubted = false;
 }
 
-void log_doubt_offset(struct log *log, int64_t offset)
-{
-    log->doubted_offset = offset;
-}
-
 int log_note_loss(struct log *log)
 {
     char path[FS_PATH_MAX];

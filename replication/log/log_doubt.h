@@ -24,9 +24,6 @@ bool log_has_loss(const struct log *log);
 /* Removes the note, if there is one. The log is known to be complete again. */
 void log_forget_loss(struct log *log);
 
-/* A follower does not get past `offset`. The next read from there is checked (first_read.h). */
-void log_doubt_offset(struct log *log, int64_t offset);
-
 /* log_read() checks the offset of the batch at which it begins. But it finds the newest batches
  * without a look at the file. After this call, a read from `offset` checks such a batch as well. */
 void log_check_recent(struct log *log, int64_t offset);

@@ -6,13 +6,20 @@
 #include "replication/log/files/file_names.h"
 #include "replication/log/log_owner.h"
 
-#define LOG_MARKS 64 /* the newest batches, whose positions are known without reading */
+#define LOG_MARKS              64 /* the newest batches, whose positions are known without reading */
+#define LOG_INFLATED_BYTES_MAX (256 * 1024 * 1024) /* of a stored batch whose records are read */
 
 /* The position of a batch in the active segment. */
 struct log_mark {
     int64_t base_offset;
     int64_t last_offset;
     int64_t position;
+};
+
+/* Everything from `offset` on was appended at `ms` or later, by the wall clock. 0 ms: not known. */
+struct log_moment {
+    int64_t offset;
+    int64_t ms;
 };
 
 /* A deleted segment. Its files are renamed to .deleted, and removed at `remove_at_ms`. */
@@ -48,6 +55,7 @@ struct log {
     struct producers producers;
     uint64_t marks_end; /* the next mark goes to marks_end % LOG_MARKS */
     uint64_t marks_begin;
+    struct log_moment moments[2]; /* of the active segment; the older one first */
     int64_t start_offset;
     bool start_behind;    /* the file does not have start_offset yet, */
     int64_t start_stored; /* but this offset */
@@ -84,7 +92,6 @@ struct log {
     bool has_mixed_epochs;   /* LOG_MIXED_EPOCHS_FILE exists */
     bool has_loss;           /* LOG_LOSS_FILE exists */
     bool suspicion, doubted; /* see log_doubt.h */
-    int64_t doubted_offset;  /* -1: none */
     int64_t refused_gap_end; /* of the last gap in the leader's batches that was refused */
     struct log_recovery recovery;
     /* How often it was truncated; a flush that began before the last truncation does not count. */

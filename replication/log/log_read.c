@@ -2,12 +2,12 @@
  * the disk. */
 #include <errno.h>
 
+#include "replication/log/files/page_cache.h"
 #include "replication/log/log_doubt.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_purges.h"
 
-#define SEARCH_BYTES_MAX  (256 * 1024 * 1024) /* a batch, inflated, when searching by timestamp */
-#define SKIPPED_BYTES_MAX (16 * 1024 * 1024)  /* of which such a search checks the checksums */
+#define SKIPPED_BYTES_MAX (16 * 1024 * 1024) /* of which a search by time checks the checksums */
 
 /* Returns the mark of the first batch with last offset >= offset. NULL: it is older than all
  * marks. */
@@ -133,10 +133,14 @@ static int64_t last_end_offset(struct log *log, struct segment *seg, int64_t sta
     return found ? batch_next_offset(&h) : 0;
 }
 
-static bool is_unread(const struct segment *seg, int64_t start, int64_t stop)
+/* A moment that is too late comes from a clock that was set back. */
+static bool is_new(const struct log *log, int64_t offset, int64_t since_ms)
 {
-    return start < seg->unread_size &&
-           (start < seg->read_from || MIN(stop, seg->unread_size) > seg->read_to);
+    FOR_EACH (moment, log->moments, 2)
+        if (since_ms > 0 && moment->offset <= offset && moment->ms > since_ms &&
+            moment->ms <= since_ms + PAGES_TRUSTED_MS)
+            return true;
+    return false;
 }
 
 enum error_code log_read(struct log *log, int64_t offset, const struct log_read_limits *limits,
@@ -168,9 +172,7 @@ enum error_code log_read(struct log *log, int64_t offset, const struct log_read_
         return ERR_NONE;
     if (err != 0)
         return log_read_error(log, "read", err);
-    bool unread = offset == log->doubted_offset || is_unread(seg, start, stop);
-    /* The reader checks such a range in its file. */
-    err = take_range(seg, start, stop, unread ? 0 : limits->memory_max, &out->range);
+    err = take_range(seg, start, stop, limits->memory_max, &out->range);
     if (err != 0)
         return log_read_error(log, "read", err);
     out->first_offset = base_offset;
@@ -179,9 +181,9 @@ enum error_code log_read(struct log *log, int64_t offset, const struct log_read_
         out->end_offset = last_end_offset(log, seg, start, start + out->range.size);
     out->truncations = log->truncations;
     out->purges = log_purges(log);
-    out->unread = unread;
-    if (offset == log->doubted_offset)
-        log->doubted_offset = -1;
+    if (out->range.bytes == NULL && !is_new(log, base_offset, limits->new_since_ms))
+        out->unchecked_size = out->range.size;
+    out->unchecked_offset = base_offset;
     return ERR_NONE;
 }
 
@@ -205,7 +207,7 @@ int64_t log_read_end_offset(const struct log_read *read)
     struct batch_header next;
     int64_t end = read->range.position + read->range.size, position = end;
     int found = segment_header_at(seg, end, &next);
-    if (found > 0 && end < seg->unread_size) /* nothing has checked the next batch's offset */
+    if (found > 0 && read->unchecked_size > 0) /* nothing checks the next batch's offset */
         found = segment_find(seg, next.base_offset, &position, &next);
     return found > 0 && position == end ? next.base_offset : seg->end_offset;
 }
@@ -272,7 +274,7 @@ int log_find_in_batch(struct slice batch, const struct batch_header *h, int64_t 
     struct buffer inflated = {0};
     struct slice body;
     struct record r;
-    int found = batch_body(batch, h, SEARCH_BYTES_MAX, &inflated, &body);
+    int found = batch_body(batch, h, LOG_INFLATED_BYTES_MAX, &inflated, &body);
     if (found == 0) {
         struct record_iter it = record_iter(body);
         while ((found = record_next(&it, &r)) > 0) {
@@ -322,7 +324,7 @@ static int search_batch(struct log *log, struct segment *seg, const struct segme
     if (batch_last_offset(h) < search->from)
         return 0;
     if (h->max_timestamp < search->timestamp) { /* that may be the damage */
-        bool check = at->position < seg->unread_size && search->skipped_bytes < SKIPPED_BYTES_MAX;
+        bool check = search->skipped_bytes < SKIPPED_BYTES_MAX;
         search->skipped_bytes += batch_size(h);
         return check ? load_batch(log, seg, at->position, h, &batch) : 0;
     }
@@ -403,7 +405,7 @@ int64_t log_newest_in_batch(struct slice batch, const struct batch_header *h, in
     struct slice body;
     struct record r;
     int64_t newest_ms = -1;
-    if (batch_body(batch, h, SEARCH_BYTES_MAX, &inflated, &body) == 0)
+    if (batch_body(batch, h, LOG_INFLATED_BYTES_MAX, &inflated, &body) == 0)
         for (struct record_iter it = record_iter(body); record_next(&it, &r) > 0;)
             if (h->base_offset + r.offset_delta >= from)
                 newest_ms = MAX(newest_ms, record_timestamp(h, &r));

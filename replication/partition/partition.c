@@ -302,19 +302,6 @@ static bool has_copied_more(const struct partition *p, const struct follower_fet
            fetch->fetch_offset > MAX(fetch->log_start_offset, p->tier.end_offset);
 }
 
-/* A follower that asks for the same records again may have refused them. They are checked then. */
-static void note_repeat(struct partition *p, struct follower *f, const struct follower_fetch *fetch,
-                        int64_t now_ms)
-{
-    int64_t offset = fetch->fetch_offset;
-    if (offset != f->end_offset || offset >= f->fetch_leader_end || f->pauses) {
-        f->stuck_ms = now_ms;
-    } else if (fetch->sent_offset <= offset && now_ms - f->stuck_ms >= FOLLOWER_STUCK_MS) {
-        f->stuck_ms = now_ms;
-        log_doubt_offset(p->log, offset);
-    }
-}
-
 /* Whether the follower is told to truncate, or was just told so. A mirror's log grows by the same
  * records that the follower is about to remove. So the same fetch again would seem to prove that it
  * has them. */
@@ -367,8 +354,6 @@ enum error_code partition_follower_fetched(struct partition *p, const struct fol
         f->caught_up_ms = FOLLOWER_NEVER;
         return ERR_OFFSET_OUT_OF_RANGE;
     }
-    note_repeat(p, f, fetch, now_ms);
-    f->pauses = fetch->pauses;
     isr_note_fetch(p, f, fetch, now_ms);
     isr_advance_watermark(p, now_ms, fx);
     handover_step(p, now_ms, fx);

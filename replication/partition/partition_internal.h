@@ -25,8 +25,6 @@
 /* An answer that tells a follower to truncate has arrived after this time, or never will. */
 #define FOLLOWER_CUT_MS 6000
 
-#define FOLLOWER_STUCK_MS 500
-
 /* What the leader knows of a replica in the current leader epoch. */
 struct follower {
     int32_t node_id;
@@ -37,13 +35,11 @@ struct follower {
     int64_t fetch_ms;         /* when it fetched last */
     int64_t fetch_leader_end; /* the leader's end offset at one of its last fetches, */
     int64_t leader_end_ms;    /* which came at this time */
-    int64_t stuck_ms; /* since when it asks for the same records, or when they were checked */
-    int refusals;     /* refused proposals to add it, since it was last in the ISR */
+    int refusals;             /* refused proposals to add it, since it was last in the ISR */
     int64_t refused_until_ms; /* it is not proposed before this time */
     int64_t checked_start;    /* its log start when partition_check_starts() last looked */
     int64_t cut_from, cut_ms; /* where and when it was last told to truncate, in a mirror */
     bool deleted_early;       /* what that found */
-    bool pauses;              /* as its last fetch said */
 };
 
 /* A copy that began with an empty log, and the leader's log at that time (partition_purges.h). */

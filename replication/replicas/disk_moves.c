@@ -16,6 +16,7 @@
 #include "replication/log/log_tail.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/replicas/folder_health.h"
+#include "replication/replicas/reads/read_check.h"
 #include "replication/replicas/replica_view.h"
 #include "replication/replicas/replicas_internal.h"
 #include "replication/replicas/writer.h"
@@ -346,7 +347,9 @@ static int64_t copy_piece(struct replica_entry *e, struct move *move)
     bool online = ask(e, move, &piece);
     uint64_t cuts = e->cuts;
     mutex_unlock(&e->base.lock);
-    int err = read_piece(move, &piece.read.log.range);
+    /* No checksum would show the copy that an offset or an epoch is damaged. */
+    bool is_good = read_check(&e->base, &piece.read.log) == ERR_NONE;
+    int err = is_good ? read_piece(move, &piece.read.log.range) : -EIO;
     mutex_lock(&e->base.lock);
     /* After a truncation the bytes may be those of other records, which do not follow the copy. */
     bool stale = e->cuts != cuts || loan_hides(e);

@@ -71,7 +71,7 @@ static bool is_due(const struct scrubber *s, const struct log *log, struct segme
     bool active = seg == log_active_segment(log);
     if (seg->size == 0 || (!active && seg->end_offset > log_flushed_end_offset(log)))
         return false;
-    if (active && seg->scrubbed_ms == 0 && seg->unread_size == 0)
+    if (active && seg->scrubbed_ms == 0 && !seg->inherited)
         seg->scrubbed_ms = clock_monotonic_ms();
     return seg->scrubbed_ms == 0 ||
            clock_monotonic_ms() - seg->scrubbed_ms >= s->options.interval_ms;
@@ -173,7 +173,6 @@ static void finish_indexes(struct replica *r, const struct segment *seg) HOLDS(r
         replica_offline(ENTRY(r), "its indexes could not be written");
 }
 
-/* All batches are good, so the segment's first readers need not check them (first_read.h). */
 static void note_good(struct visit *v)
 {
     struct segment *seg = v->seg;
@@ -183,8 +182,6 @@ static void note_good(struct visit *v)
     mutex_lock(&v->r->lock);
     struct log *log = replica_log(v->r);
     if (scrub_is_current(log, seg, &v->reading) && !replica_is_damaged(ENTRY(v->r))) {
-        if (seg->unread_size <= v->reading.size)
-            seg->unread_size = 0;
         seg->suspect = seg->unchecked = false;
         if (v->audit.txns_wrong)
             replica_replay_from(v->r, seg);

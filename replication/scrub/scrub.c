@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "proto/base/buffer.h"
+#include "proto/base/crc32c.h"
 #include "proto/base/ids.h"
 #include "replication/log/recovery/index_audit.h"
 
@@ -35,12 +36,20 @@ int64_t scrub_pause_us(int64_t bytes, int64_t elapsed_us, int64_t bytes_per_seco
     return MAX(due_us - elapsed_us, 0);
 }
 
-/* Checks a batch that is longer than the chunk, piece by piece. */
-static int check_long(struct segment *seg, struct scrub_reading *reading,
-                      const struct batch_header *h)
+/* Checks a batch that is longer than the chunk, which has its beginning. */
+static int check_long(struct segment *seg, const struct scrub_reading *reading,
+                      const struct batch_header *h, size_t size)
 {
-    uint8_t *piece = buffer_reserve(&reading->chunk, SEGMENT_CRC_CHUNK);
-    return segment_check_crc(seg, reading->position, h, piece);
+    uint8_t *chunk = reading->chunk.data;
+    uint32_t crc = crc32c(0, chunk + SEGMENT_CRC_FROM, size - SEGMENT_CRC_FROM);
+    for (int64_t at = (int64_t)size, got; at < batch_size(h); at += got) {
+        got = seg->fs->read(seg->fs->arg, seg->log.file, chunk,
+                            (size_t)MIN(batch_size(h) - at, (int64_t)size), reading->position + at);
+        if (got <= 0)
+            return got < 0 ? (int)got : -EBADMSG;
+        crc = crc32c(crc, chunk, (size_t)got);
+    }
+    return crc == h->crc ? 0 : -EBADMSG;
 }
 
 void scrub_begin(struct scrub_reading *reading, const struct log *log, const struct segment *seg)
@@ -113,7 +122,7 @@ int scrub_step(struct segment *seg, struct scrub_reading *reading, int64_t end)
         if (batch > rest.size && !first)
             return 1;
         if (batch > rest.size)
-            err = check_long(seg, reading, &h);
+            err = check_long(seg, reading, &h, size);
         else
             err = batch_crc_matches(slice_of(rest.data, batch)) ? 0 : -EBADMSG;
         if (err != 0)

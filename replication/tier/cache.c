@@ -206,12 +206,26 @@ static int mark_block(struct tier_piece *piece, struct slice block, int64_t posi
     return 0;
 }
 
+/* Continues the chunk's checksum over a block. The marks from `first` on begin in it. */
+static uint32_t sum_block(struct tier_piece *piece, size_t first, struct slice block,
+                          int64_t position, uint32_t crc)
+{
+    size_t done = 0;
+    for (size_t i = first; i < piece->marks.count; i++) {
+        struct tier_mark *mark = &piece->marks.items[i];
+        size_t at = (size_t)(mark->position - position);
+        crc = mark->crc = crc32c(crc, block.data + done, at - done);
+        done = at;
+    }
+    return crc32c(crc, block.data + done, MIN(block.size, (size_t)BLOCK_BYTES) - done);
+}
+
 /* Checks a chunk's file, and sets its marks. */
 static int check_chunk(struct item *item)
 {
     const struct fs *fs;
     struct fs_file file;
-    struct tier_mark next = {item->piece.chunk.base_offset, 0, -1};
+    struct tier_mark next = {item->piece.chunk.base_offset, 0, -1, 0};
     int64_t size = file_bytes(item);
     uint32_t crc = 0;
     int err = tier_piece_open(&item->piece, &fs, &file);
@@ -224,8 +238,9 @@ static int check_chunk(struct item *item)
         err = got < 0 ? (int)got : got < wanted ? -EBADMSG : 0;
         if (err != 0)
             break;
-        crc = crc32c(crc, block, (size_t)MIN(got, (int64_t)BLOCK_BYTES));
+        size_t first = item->piece.marks.count;
         err = mark_block(&item->piece, slice_of(block, (size_t)got), at, &next);
+        crc = sum_block(&item->piece, first, slice_of(block, (size_t)got), at, crc);
     }
     free(block);
     fs->close(fs->arg, file);
@@ -423,6 +438,11 @@ void tier_piece_release(struct tier_piece *piece, bool used_up)
         list_push_front(&cache->idle, &item->link);
     }
     mutex_unlock(&cache->lock);
+}
+
+void tier_piece_path(const struct tier_piece *piece, char path[FS_PATH_MAX])
+{
+    item_path(item_of(piece), path);
 }
 
 int tier_piece_open(const struct tier_piece *piece, const struct fs **fs, struct fs_file *file)

@@ -58,6 +58,7 @@ struct tier_mark {
     int64_t offset; /* the end offset of the batch before */
     int64_t position;
     int64_t max_timestamp; /* up to the next mark */
+    uint32_t crc;          /* of the chunk up to `position`, as it came from the store */
 };
 
 /* A page, a footer or a chunk. It stays, and is constant, until tier_piece_release(). */
@@ -82,6 +83,8 @@ int tier_cache_find(struct tier_cache *cache, const struct tier_ask *ask,
                     struct tier_piece **piece) MUST_CHECK;
 /* used_up: a reader has reached its end, so it is the first to go. NULL is allowed. */
 void tier_piece_release(struct tier_piece *piece, bool used_up);
+/* The path of a chunk's file. If the file is removed, the chunk is loaded again. */
+void tier_piece_path(const struct tier_piece *piece, char path[FS_PATH_MAX]);
 /* Opens a chunk's file, which stays readable also after the chunk was dropped. */
 int tier_piece_open(const struct tier_piece *piece, const struct fs **fs,
                     struct fs_file *file) MUST_CHECK;

@@ -3,11 +3,17 @@
 
 #include <errno.h>
 
+#include "proto/base/crc32c.h"
+#include "proto/base/logging.h"
 #include "replication/log/log_parts.h"
+
+#define BLOCK_BYTES (256 << 10)
 
 struct opened {
     const struct fs *fs;
     struct fs_file file;
+    struct tier_mark from, to; /* enclose all that a walk has seen; from.position < 0: nothing */
+    char *path;
 };
 
 struct walk {
@@ -26,11 +32,14 @@ static int64_t size_of(const struct tier_piece *piece)
 
 static int walk_open(const struct tier_piece *piece, struct walk **walk)
 {
-    struct opened opened;
+    struct opened opened = {.from.position = -1};
+    char path[FS_PATH_MAX];
     int err = tier_piece_open(piece, &opened.fs, &opened.file);
     *walk = NULL;
     if (err != 0)
         return err;
+    tier_piece_path(piece, path);
+    opened.path = mem_strdup(path);
     *walk = mem_alloc(sizeof(**walk));
     (*walk)->piece = piece;
     (*walk)->opened = opened;
@@ -41,6 +50,44 @@ static int walk_open(const struct tier_piece *piece, struct walk **walk)
 static void opened_close(const struct opened *opened)
 {
     opened->fs->close(opened->fs->arg, opened->file);
+    free(opened->path);
+}
+
+static int opened_check(const struct opened *o)
+{
+    uint8_t *block = mem_alloc(BLOCK_BYTES);
+    uint32_t crc = o->from.crc;
+    int64_t got = 1;
+    for (int64_t at = o->from.position; got > 0 && at < o->to.position; at += got) {
+        size_t size = (size_t)MIN(o->to.position - at, (int64_t)BLOCK_BYTES);
+        got = o->fs->read(o->fs->arg, o->file, block, size, at);
+        crc = crc32c(crc, block, (size_t)MAX(got, (int64_t)0));
+    }
+    free(block);
+    int err = got < 0 ? (int)got : got == 0 || crc != o->to.crc ? -EBADMSG : 0;
+    if ((err == -EBADMSG || err == -EIO) && o->fs->remove(o->fs->arg, o->path) == 0)
+        LOG_WARN("a file of the tier's cache is damaged", "path=%s next=\"it is loaded again\"",
+                 o->path);
+    return err;
+}
+
+/* Sets the first mark after `position` as the end of what has to be checked. */
+static void walk_enclose(struct walk *w, int64_t position)
+{
+    const struct tier_piece *piece = w->piece;
+    w->opened.to = (struct tier_mark){.position = size_of(piece), .crc = piece->chunk.crc};
+    for (size_t i = piece->marks.count; i > 0 && piece->marks.items[i - 1].position > position; i--)
+        w->opened.to = piece->marks.items[i - 1];
+}
+
+/* For a walk that returns no range: damage may have misled it. `err` is its own result. */
+static int walk_check(struct walk *w, int err)
+{
+    if (fs_is_short(err))
+        return err;
+    walk_enclose(w, MAX(w->at.position, w->opened.from.position));
+    int damage = opened_check(&w->opened);
+    return damage != 0 ? damage : err;
 }
 
 /* Reads the header at w->at. Returns 1, 0 at the chunk's end, or -errno. */
@@ -76,6 +123,8 @@ static int walk_seek(struct walk *w, int64_t offset, int64_t position)
     FOR_EACH (mark, w->piece->marks.items, w->piece->marks.count)
         if (mark->offset <= offset && mark->position <= position)
             w->at = *mark;
+    if (w->opened.from.position < 0)
+        w->opened.from = w->at;
     int found = walk_look(w);
     while (found > 0 && batch_last_offset(&w->header) < offset &&
            w->at.position + batch_size(&w->header) <= position)
@@ -93,7 +142,7 @@ static int find_range(struct walk *w, int64_t offset, const struct log_read_limi
     int64_t most = MAX(limits->bytes_max, limits->at_least_one ? batch_size(&w->header) : 0);
     out->first_offset = w->header.base_offset;
     if (start + most >= size_of(w->piece) && limits->end_offset >= w->piece->chunk.end_offset)
-        w->at = (struct tier_mark){w->piece->chunk.end_offset, size_of(w->piece), -1};
+        w->at = (struct tier_mark){w->piece->chunk.end_offset, size_of(w->piece), -1, 0};
     else
         found = walk_seek(w, limits->end_offset, start + most);
     if (found < 0 || w->at.position <= start)
@@ -120,16 +169,24 @@ int chunk_read(const struct tier_piece *piece, int64_t offset, const struct log_
         return err;
     err = find_range(w, offset, limits, out);
     if (out->range.size > 0) {
+        walk_enclose(w, w->at.position);
+        out->unchecked_size = out->range.size;
         struct opened *owner = mem_alloc(sizeof(*owner));
         *owner = w->opened;
         out->range.fd = owner->file.fd;
         out->range.owner = owner;
         out->range.release = range_release;
     } else {
+        err = walk_check(w, err);
         opened_close(&w->opened);
     }
     free(w);
     return err;
+}
+
+int chunk_check(const struct file_range *range)
+{
+    return opened_check(range->owner);
 }
 
 /* Returns 1 if the batch has the record, 0, or -errno. */
@@ -176,7 +233,8 @@ int chunk_find_time(const struct tier_piece *piece, struct chunk_search *search)
         err = w->header.max_timestamp >= search->timestamp ? search_batch(w, search) : 0;
         found = err != 0 ? MIN(err, 0) : walk_step(w);
     }
+    err = walk_check(w, MIN(found, 0));
     opened_close(&w->opened);
     free(w);
-    return MIN(found, 0);
+    return err;
 }

@@ -1,4 +1,5 @@
-/* Finds batches and records in a chunk that the cache has. Both return 0 or -errno. */
+/* Finds batches and records in a chunk that the cache has. All return 0 or -errno. A chunk whose file
+ * is found damaged is loaded from the store again. */
 #pragma once
 
 #include "replication/log/log.h"
@@ -7,6 +8,9 @@
 /* Like log_read(). The range has a file of its own. */
 int chunk_read(const struct tier_piece *piece, int64_t offset, const struct log_read_limits *limits,
                struct log_read *out) MUST_CHECK;
+
+/* Checks that range, and the headers by which it was found. Takes no lock. */
+int chunk_check(const struct file_range *range) MUST_CHECK;
 
 struct chunk_search {
     int64_t timestamp;

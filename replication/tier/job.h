@@ -33,7 +33,7 @@ struct tier_hands {
     void (*call)(void *arg, enum store_op op, struct store_call *calls, int count);
     /* Waits for the outcome. After an error the change may still take effect. */
     enum error_code (*commit)(void *arg, const struct tier_change *change);
-    /* Checks a range of the log, and reports damage, as first_read_check() does. May be NULL. */
+    /* Checks a range of the log, and reports damage, as read_check() does. May be NULL. */
     enum error_code (*check)(struct replica *r, struct log_read *read);
     int64_t (*now_ms)(void *arg); /* monotonic */
 };

@@ -70,7 +70,7 @@ static int read_range(struct job *job, const struct footer_builder *b, int64_t e
                               ? ERR_KAFKA_STORAGE_ERROR
                               : log_read(p->log, footer_builder_end(b), &limits, read);
     mutex_unlock(&job->r->lock);
-    if (err == ERR_NONE && read->unread && job->hands->check != NULL)
+    if (err == ERR_NONE && job->hands->check != NULL)
         err = job->hands->check(job->r, read);
     if (err == ERR_NOT_LEADER_OR_FOLLOWER || err == ERR_OFFSET_OUT_OF_RANGE)
         return -ESTALE;

@@ -122,15 +122,12 @@ static int copy_next(struct tails *t, const struct tier_hands *hands, struct rep
     enum error_code refused = p != NULL ? log_read(p->log, piece->end_offset, &limits, &read)
                                         : ERR_NOT_LEADER_OR_FOLLOWER;
     mutex_unlock(&r->lock);
-    if (refused == ERR_NONE && read.unread && hands->check != NULL)
+    if (refused == ERR_NONE && hands->check != NULL)
         refused = hands->check(r, &read);
     if (refused != ERR_NONE || read.range.size == 0)
         return -EBADMSG;
     int err = copy_range(t, &read.range, piece);
-    if (err == -EBADMSG && hands->check != NULL)
-        (void)hands->check(r, &read); /* has the damage repaired, and may release the range */
-    if (read.range.size > 0)
-        read.range.release(read.range.owner);
+    read.range.release(read.range.owner);
     return err;
 }
 

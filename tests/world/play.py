@@ -144,8 +144,6 @@ class Play:
               work_done: threading.Event) -> None:
         if node.id not in self.cluster.everybody():
             return
-        if step.kind == "rot":
-            self.clients.damaged.add(node.id)
         with self.harms.doing(step.kind, node, other.id, step.choice) as harm:
             if act.name == "lone":
                 truth.check_reported(self.cluster, self.watch, harm)

@@ -17,6 +17,7 @@
 #include "broker/core/net/read_ahead.h"
 #include "broker/core/requests/sequence_gaps.h"
 #include "proto/base/budget.h"
+#include "proto/base/clock.h"
 
 struct access_settings;
 struct address_limits;
@@ -139,8 +140,9 @@ struct conn {
     int refs; /* one until it is closed, and one for each request; requests may outlive it */
     int64_t opened_us;
     int64_t last_active_ms;
-    bool has_read;     /* a Fetch has got records */
-    int64_t commit_us; /* for the audit: its last commit from outside a group; 0: none */
+    int64_t first_fetch_ms; /* by the wall clock; 0: none yet */
+    bool has_read;          /* a Fetch has got records */
+    int64_t commit_us;      /* for the audit: its last commit from outside a group; 0: none */
     uint32_t commit_hash;
     char peer[64];       /* address:port, for log lines */
     char local_host[64]; /* the address that the client connected to */
@@ -208,3 +210,11 @@ void conn_mute(struct conn *c, int64_t ms) ON(NET);
 /* Closes connections that were idle for longer than connections.max.idle.ms (-1: no limit), or that
  * need too long to log in. */
 void conn_expire_idle(struct net_thread *thread, int64_t now_ms, int64_t idle_ms_max) ON(NET);
+
+/* For struct replica_read. The first call begins that time. */
+static inline int64_t conn_reading_since_ms(struct conn *c)
+{
+    if (c->first_fetch_ms == 0)
+        c->first_fetch_ms = clock_wall_ms();
+    return c->first_fetch_ms;
+}

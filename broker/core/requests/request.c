@@ -113,6 +113,8 @@ static void request_free(struct request *req)
     thread_assert(&NET);
     if (!req->replied)
         req->parts->ended(req);
+    if (req->dropped != NULL)
+        req->dropped(req);
     splices_release(req);
     wire_writer_deinit(&req->writer);
     buffer_deinit(&req->answer);

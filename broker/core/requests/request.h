@@ -66,6 +66,8 @@ struct request {
     struct event *timer;
     void (*ready)(struct request *req);
     void *state; /* the handler's own data, in the arena */
+    /* Releases what `state` holds, if the request is freed while it waits. May be NULL. */
+    void (*dropped)(struct request *req);
 
     struct buffer answer;
     struct wire_writer writer;

@@ -81,8 +81,9 @@ int64_t queue_bytes_ready(struct queue *q);
 struct queue_ask {
     struct share_wish wish;
     int32_t bytes_max;
-    bool at_least_one;      /* the first batch is sent even if it is larger */
-    int32_t trim_bytes_max; /* that may be read to send only the acquired records */
+    bool at_least_one;        /* the first batch is sent even if it is larger */
+    int32_t trim_bytes_max;   /* that may be read to send only the acquired records */
+    int64_t reading_since_ms; /* as in struct replica_read */
     /* Gets what has to be loaded first (cold_reads.h). NULL: the read waits for the disk. */
     struct cold_reads **cold;
 };

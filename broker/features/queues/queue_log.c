@@ -6,7 +6,7 @@
 #include "proto/base/clock.h"
 #include "replication/log/files/page_cache.h"
 #include "replication/queues/share_trim.h"
-#include "replication/replicas/reads/first_read.h"
+#include "replication/replicas/reads/read_check.h"
 
 #define START_WAIT_MS  3000
 #define READS_MAX      8 /* of one take; others get a turn then */
@@ -130,6 +130,7 @@ static enum error_code read_cached(struct queue *q, struct taking *t, struct rep
     int32_t better;
     t->kept = kept_read_find(&q->kept, in.offset, t->ask->bytes_max, &kept);
     in.bytes_max = t->kept ? -1 : in.bytes_max;
+    in.reading_since_ms = t->ask->reading_since_ms;
     enum error_code err = t->kept || t->ask->cold == NULL
                               ? replica_read(t->replica, &in, read, &better)
                               : cold_reads_try(t->ask->cold, t->replica, &in,
@@ -138,8 +139,8 @@ static enum error_code read_cached(struct queue *q, struct taking *t, struct rep
         read->log.range = kept;
     else if (t->kept)
         range_release(&kept);
-    else if (err == ERR_NONE && read->log.unread)
-        err = first_read_check(t->replica, &read->log);
+    else if (err == ERR_NONE)
+        err = read_check(t->replica, &read->log);
     return err;
 }
 

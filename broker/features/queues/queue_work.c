@@ -2,7 +2,7 @@
 #include "broker/features/queues/batches.h"
 #include "broker/features/queues/queue_internal.h"
 #include "proto/base/logging.h"
-#include "replication/replicas/reads/first_read.h"
+#include "replication/replicas/reads/read_check.h"
 
 #define LOOK_BYTES (1 << 20)
 #define NOTES_MAX  (8 * SHARE_LOOK_RECORDS) /* a larger batch is read in parts */
@@ -133,8 +133,8 @@ static enum error_code look_read(struct looking *l, struct replica *r, struct re
     in->at_least_one = true;
     batches_init(&b, in, in->upto == READ_TO_LAST_STABLE);
     enum error_code err = replica_read(r, in, read, &better);
-    if (err == ERR_NONE && read->log.unread)
-        err = first_read_check(r, &read->log);
+    if (err == ERR_NONE)
+        err = read_check(r, &read->log);
     batches_begin(&b, read);
     if (notes_read(l, &b) != 0)
         err = ERR_KAFKA_STORAGE_ERROR;

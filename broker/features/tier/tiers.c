@@ -16,7 +16,7 @@
 #include "proto/base/rng.h"
 #include "replication/log/files/partition_metadata.h"
 #include "replication/replicas/folder_health.h"
-#include "replication/replicas/reads/first_read.h"
+#include "replication/replicas/reads/read_check.h"
 #include "replication/replicas/reads/reads.h"
 #include "replication/replicas/reads/tier_reads.h"
 
@@ -353,7 +353,7 @@ static int tiers_start(const struct services *parts, void **out)
     struct tiers *t = *out = mem_zalloc(sizeof(*t));
     t->parts = *parts;
     t->host = host;
-    t->hands = (struct tier_hands){t, hands_call, hands_commit, first_read_check, hands_now_ms};
+    t->hands = (struct tier_hands){t, hands_call, hands_commit, read_check, hands_now_ms};
     t->workers = work_queue_new("tier-jobs", WORKERS);
     t->bytes_per_second = INT64_MAX;
     uuid_to_text(rng_system_uuid(), t->own_id);

@@ -210,6 +210,8 @@ static void parts_take(struct request *req, struct fetch_state *st, struct fetch
                                 .bytes_max = most - round->bytes,
                                 .at_least_one = round->bytes == 0,
                                 .trim_bytes_max = trim_bytes,
+                                .reading_since_ms =
+                                    st->loads == 0 ? conn_reading_since_ms(req->conn) : 0,
                                 .cold = st->loads < LOADS_MAX ? &st->cold : NULL};
         enum error_code err = queue_take(p->queue, &p->seat, &ask, &got);
         p->result.error_code = (int16_t)(got.unsure ? ERR_NOT_LEADER_OR_FOLLOWER : err);

@@ -26,7 +26,7 @@
 #include "broker/core/requests/login.h"
 #include "broker/core/requests/request.h"
 #include "broker/core/requests/request_quota.h"
-#include "broker/handlers/records/fetch_read.h"
+#include "broker/handlers/records/fetch_check.h"
 #include "broker/handlers/records/leader_hint.h"
 #include "broker/node.h"
 #include "coord/image/image_access.h"
@@ -36,7 +36,8 @@
 #define NEW_LOGS_AWAITED 32
 #define LOADS_USUAL      4   /* an index, the first batch, the last one, and the records */
 #define PAUSE_MS_MAX     500 /* for a consumer whose request has no memory to wait in */
-#define PUT_OFF_MS       5   /* until a follower's request looks again at what it has put off */
+#define CHECK_TURN_BYTES (1 << 20)
+#define PUT_OFF_MS       5 /* until a follower's request looks again at what it has put off */
 
 /* Returns a reference, or NULL. */
 static struct replica *replica_of(const struct request *req, const struct fetch_want *w)
@@ -244,6 +245,30 @@ static void answer_empty(struct request *req, const struct fetch_state *st)
     request_reply(req);
 }
 
+static void check_dropped(struct request *req)
+{
+    const struct fetch_state *st = req->state;
+    sources_release(st, false);
+    reads_release(st);
+    watcher_unref(st->watcher);
+}
+
+/* A follower takes no turns, because its next request expects this one to be answered. */
+static void check_and_answer(struct request *req)
+{
+    thread_assert(&NET);
+    struct fetch_state *st = req->state;
+    struct watcher *watcher = st->watcher;
+    if (!fetch_check(req, st, st->replica_id >= 0 ? INT64_MAX : CHECK_TURN_BYTES)) {
+        req->dropped = check_dropped;
+        request_when_any(req, 0, check_and_answer);
+        return;
+    }
+    req->dropped = NULL;
+    answer(req, st, watcher);
+    watcher_unref(watcher);
+}
+
 /* --- Rounds --- */
 
 /* An ACL that was removed while a consumer's request was parked counts for it, too. So does the end
@@ -319,6 +344,7 @@ static void plan_extend(struct request *req, struct fetch_state *st, struct fetc
     st->found = arena_need(&req->arena, sizeof(*st->found) * (size_t)st->capacity);
     st->ends = arena_need(&req->arena, sizeof(*st->ends) * (size_t)st->capacity);
     st->committed = arena_need(&req->arena, sizeof(*st->committed) * (size_t)st->capacity);
+    st->reads = arena_need(&req->arena, sizeof(*st->reads) * (size_t)st->capacity);
     st->sources = arena_need(&req->arena, sizeof(struct replica *) * (size_t)st->capacity);
     st->put_off = arena_need(&req->arena, sizeof(bool) * (size_t)st->capacity);
     st->tier_loads = arena_need(&req->arena, sizeof(int64_t) * (size_t)st->capacity);
@@ -407,10 +433,12 @@ static void round_run(struct request *req)
     if (due || request_room(req) != ERR_NONE) {
         if (!due) /* the next request waits instead, in the socket */
             conn_mute(req->conn, MIN(wait_ms, (int64_t)PAUSE_MS_MAX));
-        if (is_held(req, st, round.bytes))
-            answer_empty(req, st);
-        else
-            answer(req, st, round.watcher);
+        if (!is_held(req, st, round.bytes)) {
+            st->watcher = round.watcher;
+            check_and_answer(req);
+            return;
+        }
+        answer_empty(req, st);
     } else {
         reads_release(st);
         park_all(req, st, round.watcher, wait_ms);

@@ -8,7 +8,6 @@
 #include "broker/node.h"
 #include "proto/base/order.h"
 #include "replication/replicas/reads/cold_reads.h"
-#include "replication/replicas/reads/first_read.h"
 #include "replication/replicas/reads/tier_reads.h"
 
 #define BY_ID_VERSION         13
@@ -148,6 +147,7 @@ static struct replica_read read_wanted(const struct request *req, const struct f
         .offset = fetch_read_offset(st, w),
         .last_fetched_epoch = fetch_streams(st, w) ? w->sending.epoch : w->last_fetched_epoch,
         .tells_end = fetch_streams(st, w),
+        .reading_since_ms = st->loads == 0 ? conn_reading_since_ms(req->conn) : 0,
         .upto = read_upto(req, st),
         .bytes_max = MIN(w->bytes_max, round->bytes_left),
         .at_least_one = round->bytes == 0,
@@ -281,11 +281,7 @@ static enum error_code read_one(struct request *req, const struct fetch_state *s
         aborted.items.count = 0;
     round->failed = round->failed || o->preferred_read_replica >= 0;
     aborted_fill(req, &aborted, o);
-    int32_t unchecked_size = read.log.range.size;
-    if (err == ERR_NONE && read.log.unread)
-        err = first_read_check(r, &read.log);
-    if (read.log.range.size < unchecked_size)
-        read.end = (struct read_end){0};
+    st->reads[i] = read.log;
     failure_count(r, err);
     if (err == ERR_NONE)
         st->sources[i] = r;
@@ -321,6 +317,13 @@ bool fetch_wants_watermarks(const struct request *req, const struct fetch_state 
            read_replica_is_selected(&req->node->config);
 }
 
+static int16_t error_for(const struct request *req, enum error_code err)
+{
+    bool is_unknown =
+        err == ERR_KAFKA_STORAGE_ERROR && req->header.api_version < STORAGE_ERROR_VERSION;
+    return (int16_t)(is_unknown ? ERR_NOT_LEADER_OR_FOLLOWER : err);
+}
+
 static void found_reset(struct request *req, int32_t index, struct fetch_partition_result *o)
 {
     const struct fetch_request *in = req->in;
@@ -335,7 +338,7 @@ static void found_reset(struct request *req, int32_t index, struct fetch_partiti
 void fetch_refuse(struct request *req, struct fetch_partition_result *o, enum error_code err)
 {
     found_reset(req, o->partition_index, o);
-    o->error_code = (int16_t)err;
+    o->error_code = error_for(req, err);
 }
 
 /* Returns the error for a partition that the client may not read, or ERR_NONE. */
@@ -367,9 +370,7 @@ void fetch_read_all(struct request *req, struct fetch_state *st, struct fetch_ro
         enum error_code err = want_check(req, st, w, topic);
         if (err == ERR_NONE)
             err = read_one(req, st, topic, i, round);
-        if (err == ERR_KAFKA_STORAGE_ERROR && req->header.api_version < STORAGE_ERROR_VERSION)
-            err = ERR_NOT_LEADER_OR_FOLLOWER;
-        st->found[i].error_code = (int16_t)err;
+        st->found[i].error_code = error_for(req, err);
         if (err == ERR_UNKNOWN_TOPIC_OR_PARTITION || err == ERR_UNKNOWN_TOPIC_ID)
             st->found[i].aborted_transactions_count = 0; /* not null, as in Apache Kafka */
         /* A DeleteRecords request waits until the follower has the new start. */

@@ -17,12 +17,14 @@ struct fetch_state {
     struct fetch_partition_result *found; /* the results for plan.wants, in the same order */
     struct read_end *ends;                /* in the same order: of the records of a stream */
     struct fetch_end *committed;          /* in the same order */
+    struct log_read *reads;               /* in the same order: of the records, for their check */
     struct replica **sources; /* in the same order: the replicas that were read; only in a round */
     bool *put_off;            /* in the same order: there may be records, but not in this round */
     int64_t *tier_loads;      /* in the same order: not -1 while the records come from the store */
-    int capacity;             /* of these five */
+    int capacity;             /* of these seven */
     int loads;                /* how often the request has waited for the disk */
     struct cold_reads *cold;  /* what it waits for now */
+    struct watcher *watcher;  /* of the last round, while its records are checked */
     int64_t deadline_ms;
     int64_t end_ms;     /* a stream's request has no answer after the first one from this time on */
     bool successor;     /* it has no plan yet */

@@ -10,7 +10,7 @@
 #include "broker/observe/inspect/filter.h"
 #include "broker/observe/inspect/selection.h"
 #include "proto/base/clock.h"
-#include "replication/replicas/reads/first_read.h"
+#include "replication/replicas/reads/read_check.h"
 #include "replication/replicas/reads/reads.h"
 #include "replication/replicas/reads/tier_reads.h"
 
@@ -141,7 +141,7 @@ static enum error_code piece_read(struct search *s, const struct source *src, in
     const struct file_range *file = &got.log.range;
     if (err != ERR_NONE || file->size == 0)
         return err;
-    if (got.log.unread && (first_read_check(src->replica, &got.log) != ERR_NONE || file->size == 0))
+    if (read_check(src->replica, &got.log) != ERR_NONE || file->size == 0)
         return ERR_KAFKA_STORAGE_ERROR;
     uint8_t *bytes = buffer_reserve(&s->piece, (size_t)file->size);
     int64_t size = fs_real.read(fs_real.arg, (struct fs_file){.fd = file->fd}, bytes,

@@ -247,7 +247,7 @@ static int rebuild_segment(struct log *log, struct segment *seg, int64_t recover
     err = scan_batches(&scan);
     free(scan.chunk);
     segment_release(seg);
-    seg->unread_size = seg->size;
+    seg->inherited = true;
     return err;
 }
 
@@ -292,7 +292,7 @@ static int load_segment(struct log *log, struct segment *seg, bool *damaged)
         err = summary_load(seg);
     if (err == 0)
         err = recovery_compare_epochs(log, seg);
-    seg->unread_size = seg->size;
+    seg->inherited = seg->size > 0;
     if (err == -ENOENT || err == -EBADMSG) {
         seg->size = file_size;
         err = reindex_segment(log, seg);
@@ -573,7 +573,6 @@ enum error_code log_open(const char *dir, const struct fs *fs, const struct log_
     log->topic_id = topic_id;
     log->config = *config;
     log->recovery.txns_from = log->recovery.epochs_doubted = INT64_MAX;
-    log->doubted_offset = -1;
     mutex_init_brief(&log->start_lock);
     log_path(log, LOG_EPOCHS_FILE, path);
     epochs_init(&log->epochs, fs, path);

@@ -389,7 +389,6 @@ int segment_cut(struct segment *seg, int64_t size)
     seg->snapshot_crc = 0;
     seg->flushed_size = MIN(seg->flushed_size, size);
     seg->written_size = MIN(seg->written_size, size);
-    seg->unread_size = MIN(seg->unread_size, size);
     err = segment_load_tail(seg); /* finds the end offset, which the time index needs */
     if (err == 0)
         err = index_truncate(&seg->times, seg->end_offset - seg->base_offset);

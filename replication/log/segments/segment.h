@@ -37,11 +37,8 @@ struct segment {
     int64_t first_timestamp;      /* largest timestamp of the first batch; -1: none */
     int64_t created_ms;
     int64_t bytes_since_index;
-    /* Bytes from before the log was opened, which were not read then. [read_from, read_to) was read
-     * since. */
-    int64_t unread_size;
-    int64_t read_from, read_to;
     int64_t scrubbed_ms; /* when its batches were last checked, monotonic; 0: not yet */
+    bool inherited;      /* it had batches when the log was opened */
     bool suspect;        /* something in its files was wrong; the scrubber reads it at once */
     bool unchecked;      /* recovery used headers whose checksum is unknown or wrong */
     bool journaled;      /* some of its batches may be durable only in the journal */

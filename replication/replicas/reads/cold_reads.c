@@ -6,7 +6,6 @@
 
 #include "proto/base/clock.h"
 #include "replication/log/files/page_cache.h"
-#include "replication/replicas/reads/first_read.h"
 #include "replication/replicas/replicas_internal.h"
 
 #define AROUND_BYTES ((int64_t)64 << 10) /* of a miss; the search reads on nearby */
@@ -67,7 +66,7 @@ enum error_code cold_reads_try(struct cold_reads **cold, struct replica *r,
     page_cache_only_begin(&miss);
     enum error_code err = replica_read(r, in, out, better);
     page_cache_only_end();
-    bool is_new = terms.is_new && !out->log.unread;
+    bool is_new = terms.is_new && out->log.unchecked_size == 0;
     if (!miss.happened && (err != ERR_NONE || is_new || range_is_cached(&out->log.range)))
         return err;
     note(cold, (struct cold_read){r, miss, out->log, terms.polls});
@@ -116,9 +115,6 @@ static void read_load(struct cold_read *c)
         atomic_store(&ENTRY(c->r)->reads_wait_until_ms, clock_monotonic_ms() + WAITING_MS);
     if (range->size <= AHEAD_BYTES_MAX) /* for the next fetch */
         page_cache_ask(range->fd, range->position + range->size, range->size);
-    /* The log remembers the result. After damage the next read checks again, and gets the error. */
-    if (c->read.unread && first_read_check(c->r, &c->read) != ERR_NONE)
-        atomic_store(&ENTRY(c->r)->reads_wait_until_ms, clock_monotonic_ms() + WAITING_MS);
     read_release(c);
     if (c->polled)
         atomic_store(&ENTRY(c->r)->loading_pages, false);

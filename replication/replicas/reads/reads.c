@@ -1,6 +1,8 @@
 /* Reads of one replica, each under its lock. */
 #include "replication/replicas/reads/reads.h"
 
+#include "proto/base/clock.h"
+#include "replication/log/files/page_cache.h"
 #include "replication/log/log_doubt.h"
 #include "replication/partition/partition_tier.h"
 #include "replication/replicas/replicas_internal.h"
@@ -54,6 +56,8 @@ static enum error_code read_locked(struct replica *r, const struct replica_read 
                                      .at_least_one = in->at_least_one,
                                      .memory_max = in->memory_max,
                                      .tells_end = in->tells_end};
+    if (in->reading_since_ms > 0 && bytes_max >= 0)
+        limits.new_since_ms = MAX(in->reading_since_ms, clock_wall_ms() - PAGES_TRUSTED_MS);
     err = partition_read_within(p, in->offset, in->last_fetched_epoch, in->upto, limits, out);
     if (err == ERR_OFFSET_MOVED_TO_TIERED_STORAGE && in->upto != READ_TO_LOG_END) {
         struct tier_wish wish = {in->offset,       in->upto,    bytes_max,

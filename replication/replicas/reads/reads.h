@@ -22,6 +22,9 @@ struct replica_read {
     bool at_least_one;  /* the first batch is returned even if it is larger than bytes_max */
     int32_t memory_max; /* both as in struct log_read_limits */
     bool tells_end;
+    /* Since when the reader has been reading, by the wall clock. 0: all that it gets is checked
+     * (read_check.h). */
+    int64_t reading_since_ms;
     /* The brokers near the consumer. If one of them is better for it than this leader, no records
      * are read. NULL: this replica answers. */
     const int32_t *near;
@@ -31,8 +34,8 @@ struct replica_read {
     void *arg;
 };
 
-/* Like partition_read(). *better is the broker from which the consumer should read instead, or
- * -1. */
+/* Like partition_read(). *better is the broker from which the consumer should read instead, or -1.
+ * The caller passes out->log to read_check() before it uses the records. */
 enum error_code replica_read(struct replica *r, const struct replica_read *in,
                              struct partition_read *out, int32_t *better) MUST_CHECK;
 

@@ -1,7 +1,7 @@
 /* See whole_reads.h. */
 #include "replication/replicas/reads/whole_reads.h"
 
-#include "replication/replicas/reads/first_read.h"
+#include "replication/replicas/reads/read_check.h"
 #include "replication/replicas/reads/tier_reads.h"
 
 enum error_code replica_read_whole(struct replica *r, const struct replica_read *in,
@@ -19,7 +19,7 @@ enum error_code replica_read_whole(struct replica *r, const struct replica_read 
     }
     if (err != ERR_NONE || file->size == 0)
         return err;
-    if (got.log.unread && (err = first_read_check(r, &got.log)) != ERR_NONE)
+    if ((err = read_check(r, &got.log)) != ERR_NONE)
         return err;
     if (file->size == 0) /* the log was truncated meanwhile */
         return ERR_NOT_LEADER_OR_FOLLOWER;

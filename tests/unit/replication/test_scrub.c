@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-#include "replication/replicas/reads/first_read.h"
+#include "replication/replicas/reads/read_check.h"
 #include "replication/replicas/replicas_internal.h"
 #include "replication/replicas/scrubber.h"
 #include "replication/scrub/scrub.h"
@@ -450,7 +450,7 @@ REPLICAS_TEST(a_topic_can_be_deleted_while_it_is_scrubbed)
     assert_int_equal(gate_count(&gate.failed_calls), 0);
 }
 
-/* --- The first read after a start --- */
+/* --- The check of a read --- */
 
 /* Restarts the node. *r becomes a leader with 30 records from before the restart. */
 static struct replicas *start_again(struct replica **r)
@@ -472,7 +472,7 @@ static void read_first(struct replica *r, int64_t offset, struct partition_read 
     assert_int_equal(partition_read(r->partition, offset, -1, READ_TO_LOG_END, 1 << 20, true, read),
                      ERR_NONE);
     mutex_unlock(&r->lock);
-    assert_true(read->log.unread);
+    assert_true(read->log.unchecked_size > 0);
 }
 
 REPLICAS_TEST(a_log_that_was_cut_before_its_first_check_is_not_damaged)
@@ -490,7 +490,7 @@ REPLICAS_TEST(a_log_that_was_cut_before_its_first_check_is_not_damaged)
         for (int i = 0; again && i < 10; i++)
             append(log, 1, 1);
         mutex_unlock(&r->lock);
-        assert_int_equal(first_read_check(r, &read.log), ERR_NONE);
+        assert_int_equal(read_check(r, &read.log), ERR_NONE);
         if (read.log.range.size > 0)
             read.log.range.release(read.log.range.owner);
         assert_false(is_damaged(r));
@@ -511,7 +511,7 @@ REPLICAS_TEST(damage_is_found_by_the_first_read_while_the_log_grows)
     flip(seg, 70);
     append(partition_log(r->partition), 1, 1);
     mutex_unlock(&r->lock);
-    assert_int_equal(first_read_check(r, &read.log), ERR_KAFKA_STORAGE_ERROR);
+    assert_int_equal(read_check(r, &read.log), ERR_KAFKA_STORAGE_ERROR);
     assert_true(is_damaged(r));
     replica_unref(r);
     replicas_close(rs);

@@ -44,7 +44,6 @@ class Shared:
         self.writes: list[Write] = []
         self.findings: list[Finding] = []
         self.counts: Counter[str] = Counter()
-        self.damaged: set[int] = set()  # these brokers may have a damaged file
         self.dismissals: Container[int] = ()  # with these errors, the cluster sends a client away
         self.is_ending = False  # the faults are over, so clients finish their work
         self.has_all_jobs = False  # the writers have ended
@@ -121,13 +120,10 @@ class Client:
             if error not in allowed:
                 self.report("error-code", self.last_trouble)
 
-    def expect_damage(self, broker: int, p: Partition, damage: str) -> None:
-        """A leader serves a damaged batch until it has handed over."""
+    def report_damage(self, broker: int, p: Partition, damage: str) -> None:
         self.last_trouble = f"broker {broker} served {p} with damage: {damage}"
-        self.count("damaged reads")
         self.shared.doubt.set()
-        if broker not in self.shared.damaged:
-            self.report("damaged", self.last_trouble)
+        self.report("damaged", self.last_trouble)
 
     def disconnect(self, *brokers: int) -> None:
         for broker in brokers:

@@ -130,7 +130,7 @@ class Worker(Client):
                 if (error, reason) == LOCK_FORGOTTEN:
                     error = errors.INVALID_RECORD_STATE
                 if fetch_error == errors.CORRUPT_MESSAGE:
-                    self.expect_damage(broker, self.jobs[index], "CORRUPT_MESSAGE")
+                    self.report_damage(broker, self.jobs[index], "CORRUPT_MESSAGE")
                 else:
                     self.expect(api, broker, fetch_error, FETCH_AGAIN)
                 self.expect(SHARE_ACKNOWLEDGE, broker, error, ACKNOWLEDGE_FAILED)
@@ -150,7 +150,7 @@ class Worker(Client):
         try:
             records, _ = batches.visible(data, 0, [])
         except batches.Damaged as damage:
-            self.expect_damage(broker, p, str(damage))
+            self.report_damage(broker, p, str(damage))
             return []  # their locks expire
         p.reads += [Read(first, last + 1, [r for r in records if first <= r.offset <= last])
                     for first, last in ranges]

@@ -42,7 +42,7 @@ def fetch(client: Client, broker: int, positions: dict[Partition, int], wait_s: 
             aborted = [(answer.number(">q"), answer.number(">q")) for _ in answer.structures()]
             p, _, data = partitions[index], answer.take(">i"), answer.blob()
             if error == errors.CORRUPT_MESSAGE:
-                client.expect_damage(broker, p, "CORRUPT_MESSAGE")
+                client.report_damage(broker, p, "CORRUPT_MESSAGE")
                 continue
             if error:
                 # A follower may be behind the consumer. A leader has every committed record.
@@ -53,7 +53,7 @@ def fetch(client: Client, broker: int, positions: dict[Partition, int], wait_s: 
             try:
                 records, end_offset = batches.visible(data, positions[p], aborted)
             except batches.Damaged as damage:
-                client.expect_damage(broker, p, str(damage))
+                client.report_damage(broker, p, str(damage))
                 continue
             results[p] = Fetched(Read(positions[p], end_offset, records), high_watermark)
             p.note_committed(end_offset)

@@ -175,12 +175,10 @@ class Batches(unittest.TestCase):
             with self.assertRaises(batches.Damaged):
                 list(batches.read(large[:place] + bytes([large[place] ^ 1]) + large[place + 1:]))
 
-    def test_only_a_damaged_broker_may_serve_damage(self) -> None:
+    def test_no_broker_may_serve_damage(self) -> None:
         shared = Shared(random.Random(1), {})
-        shared.damaged.add(1)
-        for broker, wanted in (1, set()), (2, {"damaged"}):
-            Client(shared, "reader").expect_damage(broker, Partition("t", 0), "a wrong checksum")
-            self.assertEqual(rules(shared.findings), wanted)
+        Client(shared, "reader").report_damage(1, Partition("t", 0), "a wrong checksum")
+        self.assertEqual(rules(shared.findings), {"damaged"})
 
     def test_aborted_records_are_hidden_until_their_marker(self):
         def batch(offset, key, attributes=batches.TRANSACTIONAL):

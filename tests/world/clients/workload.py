@@ -78,7 +78,6 @@ class Clients:
             self._add_job_clients()
         self.topics = list(self._shared.topics)
         self.writes = self._shared.writes  # of the topics `idempotent` and `acks1`
-        self.damaged = self._shared.damaged  # the caller adds each broker whose file it damages
         self.lost_acks1: list[Write] = []
 
     def _add_topic(self, name: str, count: int, settings: dict[str, str]) -> list[Partition]:

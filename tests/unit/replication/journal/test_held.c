@@ -1,9 +1,8 @@
 /* Small appends that wait in memory, with real threads, a killed process and power cuts. */
 #include "replication/copy/live_dir.h"
 #include "replication/journal/ring.h"
-#include "replication/log/log_doubt.h"
 #include "replication/log/log_internal.h"
-#include "replication/replicas/reads/first_read.h"
+#include "replication/replicas/reads/read_check.h"
 #include "replication/replicas/reads/reads.h"
 #include "tests/unit/replication/journal/journal_fixture.h"
 
@@ -222,25 +221,19 @@ JOURNAL_TEST(a_flush_that_cannot_write_them_waits_for_room)
     replicas_close(rs);
 }
 
-JOURNAL_TEST(a_read_that_must_be_checked_comes_from_the_file)
+JOURNAL_TEST(only_a_read_from_the_file_has_to_be_checked)
 {
-    fail_once.thread = pthread_self();
-    fail_once.alone = true;
     struct replicas *rs = start();
     struct replica *r = leader(rs, 0);
     int64_t end = three_held(rs, r);
-    mutex_lock(&r->lock);
-    log_doubt_offset(partition_log(r->partition), end - 2);
-    mutex_unlock(&r->lock);
-    struct log_read read = read_from(r, end - 2, HELD_PIECE_BYTES);
-    fail_once_at(0, -ENOMEM);
-    assert_int_equal(first_read_check(r, &read), ERR_KAFKA_STORAGE_ERROR);
-    assert_true(fail_once_end());
-    read = read_from(r, end - 2, HELD_PIECE_BYTES);
-    assert_true(read.unread);
-    assert_null(read.range.bytes);
-    assert_int_equal(first_read_check(r, &read), ERR_NONE);
-    read.range.release(read.range.owner);
+    struct log_read memory = read_from(r, end - 2, HELD_PIECE_BYTES);
+    struct log_read file = read_from(r, end - 2, 0);
+    assert_int_equal(memory.unchecked_size, 0);
+    assert_int_equal(file.unchecked_size, memory.range.size);
+    assert_int_equal(read_check(r, &file), ERR_NONE);
+    assert_int_equal(file.unchecked_size, 0);
+    memory.range.release(memory.range.owner);
+    file.range.release(file.range.owner);
     replicas_close(rs);
 }
 

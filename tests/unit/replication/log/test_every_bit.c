@@ -121,7 +121,7 @@ static uint32_t read_one(struct log *log, int64_t offset)
     uint8_t bytes[256];
     if (log_read(log, offset, &limits, &read) != ERR_NONE)
         return 0;
-    assert_true(read.range.size > 0 && read.unread);
+    assert_true(read.range.size > 0 && read.unchecked_size == read.range.size);
     struct scrub_reading reading = {.position = read.range.position,
                                     .expected_offset = read.first_offset};
     scrub_begin(&reading, log, read.range.owner);
