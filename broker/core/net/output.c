@@ -6,8 +6,12 @@
 #include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/sendfile.h>
 
+#include "proto/base/clock.h"
+#include "proto/records.h"
 #include "replication/log/files/fs.h"
+#include "replication/log/files/page_cache.h"
 
 #define COPIED_PIECE_MAX (32 << 10)  /* for larger pieces sendfile is cheaper */
 #define COPIED_BYTES_MAX (256 << 10) /* of all copied pieces that wait for a slow client */
@@ -18,7 +22,9 @@
 struct late {
     struct list link;
     struct file_range file;
-    int32_t taken;           /* bytes of the file that are in `ready` */
+    int32_t taken;              /* bytes of the file that are sent, or in `ready` */
+    int32_t good_from, good_to; /* these bytes were whole, good batches at good_ms */
+    int64_t good_ms;
     struct evbuffer *behind; /* the bytes that follow the file */
 };
 
@@ -27,8 +33,6 @@ void output_init(struct output *o, struct tls_conn *tls)
     *o = (struct output){.ready = evbuffer_new(), .tls = tls};
     CHECK(o->ready != NULL);
     list_init(&o->late);
-    /* Files are sent by sendfile instead of being mapped into memory. */
-    evbuffer_set_flags(o->ready, EVBUFFER_FLAG_DRAINS_TO_FD);
 }
 
 static void late_free(struct output *o, struct late *l)
@@ -64,9 +68,7 @@ static struct late *last_late(const struct output *o)
     return list_is_empty(&o->late) ? NULL : CONTAINER_OF(o->late.prev, struct late, link);
 }
 
-/* Reserves room at the end of `to`. Returns NULL if there is no memory. evbuffer_add() must not be
- * used here: behind a piece of a file it allocates a buffer as large as the piece's position in the
- * file. */
+/* Reserves room at the end of `to`. Returns NULL if there is no memory. */
 static void *room_take(struct evbuffer *to, size_t size, struct evbuffer_iovec *room)
 {
     return evbuffer_reserve_space(to, (ev_ssize_t)size, room, 1) == 1 ? room->iov_base : NULL;
@@ -94,48 +96,32 @@ static bool add_bytes(struct output *o, const uint8_t *data, size_t size)
     return true;
 }
 
-static void segment_released(struct evbuffer_file_segment const *segment, int flags, void *arg)
-{
-    (void)segment, (void)flags;
-    struct file_range *range = arg;
-    range->release(range->owner);
-    free(range);
-}
-
-static bool add_segment(struct output *o, const struct file_range *file)
-{
-    struct evbuffer_file_segment *segment =
-        evbuffer_file_segment_new(file->fd, file->position, file->size, 0);
-    if (segment == NULL)
-        return false;
-    for (int64_t at = 0; at < file->size; at += TURN_BYTES) /* libevent sends a piece at a time */
-        if (evbuffer_add_file_segment(o->ready, segment, at, MIN(file->size - at, TURN_BYTES)) != 0)
-            return false; /* versions of libevent differ in who frees the segment then */
-    struct file_range *range = mem_alloc(sizeof(*range));
-    *range = *file; /* a copy, because the request's arena is freed before the bytes are sent */
-    evbuffer_file_segment_add_cleanup_cb(segment, segment_released, range);
-    evbuffer_file_segment_free(segment);
-    return true;
-}
-
 static void add_late(struct output *o, const struct file_range *file)
 {
     struct late *l = mem_zalloc(sizeof(*l));
-    *l = (struct late){.file = *file, .behind = evbuffer_new()};
+    *l = (struct late){.file = *file,
+                       .good_to = file->size,
+                       .good_ms = clock_monotonic_ms(),
+                       .behind = evbuffer_new()};
     CHECK(l->behind != NULL);
     list_push_back(&o->late, &l->link);
     o->late_bytes += (size_t)file->size;
 }
 
-/* Copies a part of the file to the end of `ready`. */
-static bool copy(struct output *o, const struct file_range *file, int32_t from, int32_t size)
+static bool read_part(const struct file_range *file, int32_t from, int32_t size, void *out)
+{
+    return fs_real.read(fs_real.arg, (struct fs_file){.fd = file->fd}, out, (size_t)size,
+                        file->position + from) == size;
+}
+
+/* Copies a part of the file to the end of `to`. */
+static bool copy(struct evbuffer *to, const struct file_range *file, int32_t from, int32_t size)
 {
     struct evbuffer_iovec room;
-    void *at = room_take(o->ready, (size_t)size, &room);
-    if (at == NULL || fs_real.read(fs_real.arg, (struct fs_file){.fd = file->fd}, at, (size_t)size,
-                                   file->position + from) != size)
+    void *at = room_take(to, (size_t)size, &room);
+    if (at == NULL || !read_part(file, from, size, at))
         return false;
-    room_fill(o->ready, (size_t)size, &room);
+    room_fill(to, (size_t)size, &room);
     return true;
 }
 
@@ -144,7 +130,7 @@ static bool copy(struct output *o, const struct file_range *file, int32_t from, 
  * client may read many partitions and then stop. */
 static bool is_copied(const struct output *o, const struct file_range *file)
 {
-    return list_is_empty(&o->late) && file->size <= COPIED_PIECE_MAX &&
+    return file->size <= COPIED_PIECE_MAX &&
            (file->size <= TINY_PIECE_MAX ||
             o->copied_bytes + (size_t)file->size <= COPIED_BYTES_MAX);
 }
@@ -152,16 +138,18 @@ static bool is_copied(const struct output *o, const struct file_range *file)
 /* Takes over the file, unless it returns false. */
 static bool add_file(struct output *o, const struct file_range *file)
 {
+    struct late *last = last_late(o);
     if (file->bytes != NULL && !add_bytes(o, file->bytes, (size_t)file->size))
         return false;
-    /* If the file cannot be read, sendfile finds the same error later. */
-    if (file->bytes != NULL || (is_copied(o, file) && copy(o, file, 0, file->size))) {
+    /* If the file cannot be read, the same error shows when its turn comes. */
+    bool copied = file->bytes == NULL && is_copied(o, file) &&
+                  copy(last != NULL ? last->behind : o->ready, file, 0, file->size);
+    o->late_bytes += copied && last != NULL ? (size_t)file->size : 0;
+    if (file->bytes != NULL || copied) {
         o->copied_bytes += (size_t)file->size;
         file->release(file->owner);
         return true;
     }
-    if (o->tls == NULL)
-        return add_segment(o, file);
     add_late(o, file);
     return true;
 }
@@ -190,26 +178,88 @@ bool output_add(struct output *o, struct wire_writer *answer)
 
 /* --- Sending --- */
 
-/* Moves the next piece of a file to `ready`, and after the last piece also the bytes behind the
- * file. */
-static bool make_ready(struct output *o)
+/* Checks the batches from l->good_from on, until they cover `end`. */
+static bool check_again(struct late *l, int32_t end)
 {
-    struct late *l = CONTAINER_OF(o->late.next, struct late, link);
-    int32_t size = MIN(l->file.size - l->taken, PIECE_BYTES);
-    if (!copy(o, &l->file, l->taken, size))
-        return false;
+    struct buffer block = {0};
+    int64_t next_offset = 0;
+    int32_t size = TURN_BYTES;
+    bool good = true;
+    for (l->good_to = l->good_from; good && l->good_to < end;) {
+        int32_t left = l->file.size - l->good_to;
+        size = MIN(size, left);
+        uint8_t *bytes = buffer_reserve(&block, (size_t)size);
+        struct slice rest = slice_of(bytes, (size_t)size), batch;
+        struct batch_header h;
+        good = read_part(&l->file, l->good_to, size, bytes);
+        while (good && batch_next(&rest, &batch, &h) > 0) {
+            good = batch_crc_matches(batch) && h.base_offset >= next_offset &&
+                   h.base_offset < INT64_MAX - INT32_MAX;
+            next_offset = good ? batch_next_offset(&h) : 0;
+            l->good_to += (int32_t)batch.size;
+            l->good_from = l->good_to <= l->taken ? l->good_to : l->good_from;
+        }
+        if (good && rest.size == (size_t)size) { /* the batch is larger than the block */
+            good = batch_header_decode(rest, &h) == 0 && batch_size(&h) <= left;
+            size = good ? (int32_t)batch_size(&h) : 0;
+        }
+    }
+    buffer_deinit(&block);
+    return good;
+}
+
+/* Returns how many bytes of the file may go out now, up to `most`; 0 if they are damaged. */
+static int32_t good_size(struct late *l, int32_t most)
+{
+    int32_t size = MIN(l->file.size - l->taken, most);
+    int64_t now_ms = clock_monotonic_ms();
+    if (now_ms - l->good_ms < PAGES_TRUSTED_MS && l->taken < l->good_to)
+        return MIN(size, l->good_to - l->taken);
+    l->good_ms = now_ms;
+    if (check_again(l, l->taken + size))
+        return size;
+    l->good_to = l->good_from;
+    errno = 0;
+    return 0;
+}
+
+/* After the file's last bytes, those behind it are ready. */
+static void late_advance(struct output *o, struct late *l, int32_t size)
+{
     l->taken += size;
     o->late_bytes -= (size_t)size;
     if (l->taken < l->file.size)
-        return true;
+        return;
     o->late_bytes -= evbuffer_get_length(l->behind);
     CHECK(evbuffer_add_buffer(o->ready, l->behind) == 0);
     late_free(o, l);
+}
+
+static bool make_ready(struct output *o)
+{
+    struct late *l = CONTAINER_OF(o->late.next, struct late, link);
+    int32_t size = good_size(l, PIECE_BYTES);
+    if (size == 0 || !copy(o->ready, &l->file, l->taken, size))
+        return false;
+    late_advance(o, l, size);
     return true;
+}
+
+static ssize_t send_file(struct output *o, int fd)
+{
+    struct late *l = CONTAINER_OF(o->late.next, struct late, link);
+    off_t position = l->file.position + l->taken;
+    int32_t size = good_size(l, TURN_BYTES);
+    ssize_t n = size > 0 ? sendfile(fd, l->file.fd, &position, (size_t)size) : 0;
+    if (n > 0)
+        late_advance(o, l, (int32_t)n);
+    return n;
 }
 
 static ssize_t write_some(struct output *o, int fd)
 {
+    if (o->tls == NULL && evbuffer_get_length(o->ready) == 0 && !list_is_empty(&o->late))
+        return send_file(o, fd);
     if (o->tls == NULL)
         return evbuffer_write(o->ready, fd);
     while (evbuffer_get_length(o->ready) < PIECE_BYTES && !list_is_empty(&o->late))

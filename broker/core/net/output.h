@@ -5,6 +5,10 @@
  * TLS the data is read when its turn comes, a little at a time. Small pieces are copied at once, up
  * to a limit for the connection, so that a slow client with many records costs little memory.
  *
+ * A piece of a file has whole batches, which were good when it was added. While a client is slow,
+ * their pages may leave the cache and come back from the disk. So after PAGES_TRUSTED_MS they are
+ * checked again. If one is bad, the connection ends inside the answer, and the next read finds it.
+ *
  *     ready (bytes) -> late: file, bytes behind it -> file, bytes behind it
  *
  * Everything runs on the connection's NET thread.
@@ -19,7 +23,7 @@ struct output {
     struct evbuffer *ready;
     struct tls_conn *tls; /* NULL: a plain connection, or the kernel encrypts; not owned */
     size_t turn_bytes;    /* sent since the connection last let others go first */
-    struct list late;     /* TLS only */
+    struct list late;     /* files that are not in `ready` */
     bool corked;          /* the socket sends full packets only */
     size_t late_bytes;
     size_t added_bytes;  /* of answers, without their files, since the output was last empty */
@@ -37,6 +41,6 @@ size_t output_memory(const struct output *o);
  * sent. The files that were not taken over stay in answer->splices. */
 bool output_add(struct output *o, struct wire_writer *answer) MUST_CHECK;
 /* Returns the number of bytes sent, or -1 with errno, as evbuffer_write() does. It returns 0 if a
- * file is shorter than expected. A large answer gets EAGAIN now and then although the socket has
+ * file is damaged or too short. A large answer gets EAGAIN now and then although the socket has
  * room, so that it does not hold up the small ones of other connections. */
 ssize_t output_write(struct output *o, int fd);
