@@ -68,6 +68,12 @@ static int64_t sequences_behind(int32_t a, int32_t b)
     return ((int64_t)a - b + SEQUENCES) % SEQUENCES;
 }
 
+int64_t sequences_distance(int32_t from, int32_t to)
+{
+    int64_t ahead = sequences_behind(to, from);
+    return ahead < SEQUENCES / 2 ? ahead : ahead - SEQUENCES;
+}
+
 static enum log_producer_check refuse(enum error_code code, enum error_code *err)
 {
     *err = code;
@@ -200,7 +206,8 @@ void producers_update(struct producers *ps, const struct batch_header *batch, in
     add_batch(p, (struct producer_batch){.base_offset = batch->base_offset,
                                          .timestamp = batch->max_timestamp,
                                          .first_sequence = batch->base_sequence,
-                                         .last_sequence = batch_last_sequence(batch)});
+                                         .last_sequence = batch_last_sequence(batch),
+                                         .crc = batch->crc});
 }
 
 int64_t producers_first_open(const struct producers *ps)

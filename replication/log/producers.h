@@ -23,6 +23,7 @@ struct producer_batch {
     int64_t timestamp; /* the batch's largest timestamp */
     int32_t first_sequence;
     int32_t last_sequence;
+    uint32_t crc; /* 0 after a snapshot, which does not have it */
 };
 
 struct producer {
@@ -59,6 +60,9 @@ struct producers {
     int64_t end_offset;     /* of the last batch that was seen */
     int64_t gap_end_offset; /* below it, batches were missing when this state was built; or 0 */
 };
+
+/* How many sequence numbers `to` is after `from`; negative if it is before. */
+int64_t sequences_distance(int32_t from, int32_t to);
 
 void producers_deinit(struct producers *ps); /* also leaves it empty and valid */
 

@@ -8,6 +8,7 @@
 #include "proto/records.h"
 #include "replication/log/log_doubt.h"
 #include "replication/log/log_parts.h"
+#include "replication/log/log_repeats.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/partition/partition_purges.h"
 #include "replication/partition/partition_tier.h"
@@ -225,7 +226,15 @@ enum error_code partition_append(struct partition *p, uint8_t *batch, size_t siz
 
     if (batch_has_producer(header) && !MUTANT(MUTANT_DEDUPLICATION_OFF)) {
         int64_t base_offset, append_time_ms;
-        switch (partition_check_producer(p, header, now_ms, &err, &base_offset, &append_time_ms)) {
+        enum log_producer_check check =
+            partition_check_producer(p, header, now_ms, &err, &base_offset, &append_time_ms);
+        bool is_known = check == PRODUCER_DUPLICATE || err == ERR_DUPLICATE_SEQUENCE_NUMBER;
+        enum error_code differs = check != PRODUCER_OK && is_known
+                                      ? log_check_repeat(p->log, slice_of(batch, size), header)
+                                      : ERR_NONE;
+        if (differs != ERR_NONE)
+            return differs;
+        switch (check) {
         case PRODUCER_OK:
             break;
         case PRODUCER_DUPLICATE:

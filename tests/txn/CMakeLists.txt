@@ -1,5 +1,5 @@
 # Transactions against real processes. Each file is one ctest, because its tests share a cluster.
-foreach(name transactions kill tool cut backup)
+foreach(name transactions kill tool cut backup repeats)
   string(REPLACE "transactions_transactions" "transactions" test transactions_${name})
   add_test(NAME ${test} COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run -q test_${name}.py)
   set_tests_properties(${test} PROPERTIES

@@ -17,6 +17,10 @@
  * batch was refused, the next one on the connection could overtake it, and the first one would be
  * refused for ever. For the same while, such a batch gets NOT_LEADER_OR_FOLLOWER, too.
  *
+ * A log also takes the successor of a batch that it has. After an abort, librdkafka may give that
+ * batch's numbers to new records. If these are refused for a moment and their successor is stored,
+ * it takes them for stored too. So in a transaction, no batch may overtake a refused one.
+ *
  * The while ends when both GAP_GRACE_MS and GAP_GRACE_REQUESTS have passed. Time alone is not
  * enough: a refusal may wait for seconds behind the answer to an earlier request.
  */
@@ -31,10 +35,19 @@
 #define GAP_GRACE_MS       1000
 #define GAP_GRACE_REQUESTS 10    /* idempotent producers have five in flight, and some prepared */
 #define GAP_FORGET_MS      10000 /* a gap this long after the last one is a new one */
+#define GAP_REFUSED_MAX    8     /* librdkafka has five batches in flight on a connection */
 
 struct gap_grace {
     int64_t until_ms;
     int requests_left;
+};
+
+/* The earliest batch of a transaction in one partition that has to come again. */
+struct gap_refused {
+    int64_t producer_id;
+    int32_t place, sequence;
+    int16_t epoch;
+    struct gap_grace grace;
 };
 
 /* All zero at first. */
@@ -44,6 +57,8 @@ struct sequence_gaps {
     struct gap_grace first;   /* since the last refusal of a batch with sequence number 0 */
     uint64_t firsts;          /* a bit for each of them, by a hash of producer and place */
     int64_t forget_ms;        /* from when on a gap after a leader change is a first one */
+    int refused_count;
+    struct gap_refused refused[GAP_REFUSED_MAX]; /* the oldest first */
 };
 
 /* Call it once for each Produce request, before its batches are looked at. */
@@ -55,6 +70,10 @@ enum error_code sequence_gaps_answer(struct sequence_gaps *g, enum error_code er
 /* Call it for each batch that is not appended. `place` is a hash of its topic and partition. */
 void sequence_gaps_refused(struct sequence_gaps *g, const struct batch_header *h, int32_t place,
                            enum error_code err, int64_t now_ms);
+/* Call it before a batch is appended. Returns true if it has to be refused, because an earlier one
+ * of its transaction has not come again. */
+bool sequence_gaps_overtakes(struct sequence_gaps *g, const struct batch_header *h, int32_t place,
+                             int64_t now_ms);
 /* Returns true if the batch has to be refused unless the log knows its producer. */
 bool sequence_gaps_may_overtake(const struct sequence_gaps *g, const struct batch_header *h,
                                 int32_t place, int64_t now_ms);

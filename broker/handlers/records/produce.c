@@ -94,10 +94,15 @@ static enum error_code append_to(struct request *req, struct replica *r, struct 
     if (acks == 1 && quorum_lacks_room(req->node->quorum))
         acks = ACKS_ALL;
     struct partition_append_result result;
-    bool may_overtake = req->conn->gaps.firsts != 0 &&
-                        sequence_gaps_may_overtake(&req->conn->gaps, guard->header,
-                                                   place_of(req, r->topic, r->topic_id, r->index),
-                                                   clock_monotonic_ms());
+    struct sequence_gaps *gaps = &req->conn->gaps;
+    bool may_overtake = false;
+    if (gaps->firsts != 0 || gaps->refused_count > 0) {
+        int32_t place = place_of(req, r->topic, r->topic_id, r->index);
+        int64_t now_ms = clock_monotonic_ms();
+        if (sequence_gaps_overtakes(gaps, guard->header, place, now_ms))
+            return refuse(req, ERR_NOT_LEADER_OR_FOLLOWER, false);
+        may_overtake = sequence_gaps_may_overtake(gaps, guard->header, place, now_ms);
+    }
     struct append_check check = {guard, may_overtake};
     /* The bytes are in the request's own buffer or in the rebuilt copy, so offsets and times may be
      * written there. */

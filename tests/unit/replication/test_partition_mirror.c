@@ -634,7 +634,7 @@ LOG_TEST(a_delete_horizon_is_not_the_time_of_a_batch)
     b.header.producer_epoch = 0;
     b.header.base_sequence = 0;
     for (int i = 0; i < 2; i++)
-        batch_builder_append(&b, 1, SLICE("k"), SLICE_NULL, SLICE_NULL, 0);
+        batch_builder_append(&b, 1, SLICE_NULL, SLICE("v"), SLICE_NULL, 0);
     assert_int_equal(batch_builder_finish(&b, CODEC_NONE, 0, &batch), 0);
     batch_builder_deinit(&b);
     copy_batch(p, batch, 0, 0);

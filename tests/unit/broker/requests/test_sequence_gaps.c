@@ -31,6 +31,38 @@ TEST(batches_in_flight_behind_a_refusal_are_no_gap_however_late)
     }
 }
 
+static const struct batch_header *of_txn(struct batch_header *h, int32_t sequence)
+{
+    *h = (struct batch_header){
+        .attributes = BATCH_TRANSACTIONAL, .producer_id = 7, .base_sequence = sequence};
+    return h;
+}
+
+TEST(a_transaction_goes_on_only_with_its_earliest_refused_batch)
+{
+    struct sequence_gaps g = {0};
+    struct batch_header h;
+    sequence_gaps_refused(&g, of_txn(&h, INT32_MAX), 1, RETRY, 0);
+    sequence_gaps_refused(&g, of_txn(&h, 0), 1, RETRY, 0);
+    assert_true(sequence_gaps_overtakes(&g, of_txn(&h, 0), 1, 0));
+    assert_false(sequence_gaps_overtakes(&g, of_txn(&h, 0), 2, 0));
+    assert_false(sequence_gaps_overtakes(&g, of_txn(&h, INT32_MAX), 1, 0));
+    assert_false(sequence_gaps_overtakes(&g, of_txn(&h, 0), 1, 0));
+}
+
+TEST(a_refused_batch_that_went_to_another_leader_holds_up_nothing_for_long)
+{
+    struct sequence_gaps g = {0};
+    struct batch_header h;
+    sequence_gaps_refused(&g, of_txn(&h, 5), 1, RETRY, 0);
+    for (int i = 0; i < GAP_GRACE_REQUESTS; i++) {
+        assert_true(sequence_gaps_overtakes(&g, of_txn(&h, 6), 1, GAP_GRACE_MS));
+        sequence_gaps_refused(&g, &h, 1, RETRY, GAP_GRACE_MS);
+        sequence_gaps_request(&g);
+    }
+    assert_false(sequence_gaps_overtakes(&g, &h, 1, GAP_GRACE_MS));
+}
+
 TEST(many_quick_requests_do_not_end_the_second_after_a_refusal)
 {
     struct sequence_gaps g = {0};

@@ -1,0 +1,89 @@
+/* See log_repeats.h. */
+#include "replication/log/log_repeats.h"
+
+#include <errno.h>
+
+#include "replication/log/log_internal.h"
+
+struct repeat {
+    struct slice batch;
+    const struct batch_header *header;
+    struct slice body; /* of `batch`, once it is needed */
+    struct buffer inflated, stored_inflated;
+};
+
+static bool fields_equal(struct slice a, struct slice b)
+{
+    return slice_is_null(a) == slice_is_null(b) && slice_equal(a, b);
+}
+
+/* `shift` is added to a stored record's offset delta to get that of its repetition. Compaction may
+ * have removed some of them. Returns 1 if one differs, 0, or -EBADMSG. */
+static int bodies_differ(const struct repeat *r, struct slice stored_body, int64_t shift)
+{
+    struct record_iter stored_it = record_iter(stored_body), it = record_iter(r->body);
+    struct record stored, record = {.offset_delta = -1};
+    int found;
+    while ((found = record_next(&stored_it, &stored)) > 0) {
+        if (stored.offset_delta + shift < 0)
+            continue;
+        while (found > 0 && record.offset_delta < stored.offset_delta + shift)
+            found = record_next(&it, &record);
+        if (found <= 0)
+            return found;
+        if (!fields_equal(stored.key, record.key) || !fields_equal(stored.value, record.value) ||
+            (batch_is_transactional(r->header) && !slice_equal(stored.headers, record.headers)))
+            return 1;
+    }
+    return found;
+}
+
+/* Reads the batch into log->scratch. Returns 1, 0 if the log no longer has it, or -errno. */
+static int stored_load(struct log *log, int64_t base_offset, struct log_found *at)
+{
+    at->segment = log->segments.items[log_segment_floor(log, base_offset)];
+    if (base_offset < at->segment->base_offset)
+        return 0;
+    int found = segment_find(at->segment, base_offset, &at->position, &at->header);
+    if (found <= 0 || at->header.base_offset != base_offset)
+        return MIN(found, 0);
+    int err = log_load_batch(log, at, &log->scratch);
+    return err != 0 ? err : 1;
+}
+
+/* Returns 1 if they have different records under one sequence number, 0, or -errno. */
+static int batches_differ(struct log *log, struct repeat *r, const struct producer_batch *known)
+{
+    const struct batch_header *h = r->header;
+    int64_t shift = sequences_distance(h->base_sequence, known->first_sequence);
+    if (shift > h->last_offset_delta ||
+        sequences_distance(h->base_sequence, known->last_sequence) < 0 ||
+        (shift == 0 && known->crc != 0 && known->crc == h->crc))
+        return 0;
+    struct log_found at;
+    struct slice stored_body;
+    int found = stored_load(log, known->base_offset, &at);
+    int err = MIN(found, 0);
+    if (found > 0 && slice_is_null(r->body))
+        err = batch_body(r->batch, h, LOG_INFLATED_BYTES_MAX, &r->inflated, &r->body);
+    if (found > 0 && err == 0)
+        err = batch_body(buffer_slice(&log->scratch), &at.header, LOG_INFLATED_BYTES_MAX,
+                         &r->stored_inflated, &stored_body);
+    at.segment->suspect |= found == -EBADMSG || found == -EIO;
+    log->suspicion |= at.segment->suspect;
+    return found > 0 && err == 0 ? bodies_differ(r, stored_body, shift) : err;
+}
+
+enum error_code log_check_repeat(struct log *log, struct slice batch, const struct batch_header *h)
+{
+    const struct producer *p = map_find(&log->producers.by_id, MAP_KEY(h->producer_id));
+    struct repeat r = {.batch = batch, .header = h, .body = SLICE_NULL};
+    int differs = 0;
+    for (int i = 0; differs == 0 && p != NULL && i < p->batches_count; i++)
+        differs = batches_differ(log, &r, &p->batches[i]);
+    buffer_deinit(&r.inflated);
+    buffer_deinit(&r.stored_inflated);
+    if (differs <= 0)
+        return differs == 0 ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
+    return batch_is_transactional(h) ? ERR_UNKNOWN_PRODUCER_ID : ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
+}
