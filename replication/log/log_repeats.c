@@ -55,9 +55,9 @@ static int stored_load(struct log *log, int64_t base_offset, struct log_found *a
 static int batches_differ(struct log *log, struct repeat *r, const struct producer_batch *known)
 {
     const struct batch_header *h = r->header;
-    int64_t shift = sequences_distance(h->base_sequence, known->first_sequence);
+    int64_t shift = producers_distance(h->base_sequence, known->first_sequence);
     if (shift > h->last_offset_delta ||
-        sequences_distance(h->base_sequence, known->last_sequence) < 0 ||
+        producers_distance(h->base_sequence, known->last_sequence) < 0 ||
         (shift == 0 && known->crc != 0 && known->crc == h->crc))
         return 0;
     struct log_found at;

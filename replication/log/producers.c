@@ -68,7 +68,7 @@ static int64_t sequences_behind(int32_t a, int32_t b)
     return ((int64_t)a - b + SEQUENCES) % SEQUENCES;
 }
 
-int64_t sequences_distance(int32_t from, int32_t to)
+int64_t producers_distance(int32_t from, int32_t to)
 {
     int64_t ahead = sequences_behind(to, from);
     return ahead < SEQUENCES / 2 ? ahead : ahead - SEQUENCES;

@@ -62,7 +62,7 @@ struct producers {
 };
 
 /* How many sequence numbers `to` is after `from`; negative if it is before. */
-int64_t sequences_distance(int32_t from, int32_t to);
+int64_t producers_distance(int32_t from, int32_t to);
 
 void producers_deinit(struct producers *ps); /* also leaves it empty and valid */
 

@@ -16,7 +16,7 @@
 #include "replication/log/log_tail.h"
 #include "replication/partition/partition_internal.h"
 #include "replication/replicas/folder_health.h"
-#include "replication/replicas/reads/read_check.h"
+#include "replication/replicas/read_check.h"
 #include "replication/replicas/replica_view.h"
 #include "replication/replicas/replicas_internal.h"
 #include "replication/replicas/writer.h"

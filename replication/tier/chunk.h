@@ -1,5 +1,5 @@
-/* Finds batches and records in a chunk that the cache has. All return 0 or -errno. A chunk whose file
- * is found damaged is loaded from the store again. */
+/* Finds batches and records in a chunk that the cache has. All return 0 or -errno. A chunk whose
+ * file is found damaged is loaded from the store again. */
 #pragma once
 
 #include "replication/log/log.h"

@@ -67,7 +67,7 @@ bool sequence_gaps_overtakes(struct sequence_gaps *g, const struct batch_header 
         bool lasts = grace_lasts(r->grace, now_ms);
         bool is_its = r->producer_id == h->producer_id && r->place == place;
         if (lasts && is_its && r->epoch == h->producer_epoch &&
-            sequences_distance(r->sequence, h->base_sequence) > 0)
+            producers_distance(r->sequence, h->base_sequence) > 0)
             return true;
         if (is_its || !lasts)
             refused_remove(g, i);

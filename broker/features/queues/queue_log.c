@@ -6,7 +6,7 @@
 #include "proto/base/clock.h"
 #include "replication/log/files/page_cache.h"
 #include "replication/queues/share_trim.h"
-#include "replication/replicas/reads/read_check.h"
+#include "replication/replicas/read_check.h"
 
 #define START_WAIT_MS  3000
 #define READS_MAX      8 /* of one take; others get a turn then */

@@ -2,7 +2,7 @@
 #include "broker/features/queues/batches.h"
 #include "broker/features/queues/queue_internal.h"
 #include "proto/base/logging.h"
-#include "replication/replicas/reads/read_check.h"
+#include "replication/replicas/read_check.h"
 
 #define LOOK_BYTES (1 << 20)
 #define NOTES_MAX  (8 * SHARE_LOOK_RECORDS) /* a larger batch is read in parts */

@@ -16,7 +16,7 @@
 #include "proto/base/rng.h"
 #include "replication/log/files/partition_metadata.h"
 #include "replication/replicas/folder_health.h"
-#include "replication/replicas/reads/read_check.h"
+#include "replication/replicas/read_check.h"
 #include "replication/replicas/reads/reads.h"
 #include "replication/replicas/reads/tier_reads.h"
 

@@ -1,7 +1,7 @@
 /* See fetch_check.h. */
 #include "broker/handlers/records/fetch_check.h"
 
-#include "replication/replicas/reads/read_check.h"
+#include "replication/replicas/read_check.h"
 
 /* The plan's partition i has lost the end of its records, or all of them. */
 static void found_shorten(struct request *req, struct fetch_state *st, int i, enum error_code err)

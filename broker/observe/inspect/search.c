@@ -10,7 +10,7 @@
 #include "broker/observe/inspect/filter.h"
 #include "broker/observe/inspect/selection.h"
 #include "proto/base/clock.h"
-#include "replication/replicas/reads/read_check.h"
+#include "replication/replicas/read_check.h"
 #include "replication/replicas/reads/reads.h"
 #include "replication/replicas/reads/tier_reads.h"
 

@@ -1,27 +1,25 @@
 /* See modes.h. */
 #include "replication/log/files/modes.h"
 
-#include <fnmatch.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "proto/text/regex.h"
 #include "replication/log/files/fs.h"
 
 #define LOG_DIR_LEVELS 2 /* quorum/raft/FILE */
 
-static const char *const OWN_NAMES[] = {
-    "*-+([0-9])",      "*-+([0-9]).*-@(stray|delete|deleted|future)",
-    ".millrace-*",     "*[-.]checkpoint?(.tmp)",
-    ".lock",           ".kafka_cleanshutdown",
-    "quorum*",         "meta.properties*",
-    "tier-cache",      "restore-point.*",
-    "bootstrap.users*"};
+#define OWN_NAMES                                                                                  \
+    ".+-[0-9]+(\\..+-(stray|delete|deleted|future))?|.*[-.]checkpoint(\\.tmp)?|\\.millrace-.*|"    \
+    "\\.lock|\\.kafka_cleanshutdown|(quorum|meta\\.properties|restore-point|bootstrap\\.users).*|" \
+    "tier-cache"
 
 struct closing {
     const char *dir;
     int levels;
+    struct regex *own; /* only for a log folder */
     bool is_shared;
 };
 
@@ -43,16 +41,16 @@ void modes_close(const char *path, int levels)
         (st.st_mode & S_ISVTX) != 0)
         return;
     if (S_ISDIR(st.st_mode) && levels > 0)
-        (void)!fs_real.list(NULL, path, close_entry, &(struct closing){path, levels - 1, false});
+        (void)!fs_real.list(NULL, path, close_entry,
+                            &(struct closing){.dir = path, .levels = levels - 1});
     (void)chmod(path, st.st_mode & ALLPERMS & ~(mode_t)S_IRWXO);
 }
 
 static int close_own(void *arg, const char *name)
 {
     struct closing *c = arg;
-    FOR_EACH (pattern, OWN_NAMES, ARRAY_COUNT(OWN_NAMES))
-        if (fnmatch(*pattern, name, FNM_EXTMATCH) == 0)
-            return close_entry(c, name);
+    if (regex_matches(c->own, slice_from_text(name)))
+        return close_entry(c, name);
     c->is_shared = c->is_shared || strcmp(name, "lost+found") != 0;
     return 0;
 }
@@ -60,8 +58,11 @@ static int close_own(void *arg, const char *name)
 void modes_close_log_dir(const char *dir)
 {
     struct stat st;
-    struct closing c = {dir, LOG_DIR_LEVELS, false};
-    if (stat(dir, &st) == 0 && (st.st_mode & S_IRWXO) != 0 &&
-        fs_real.list(NULL, dir, close_own, &c) == 0 && !c.is_shared)
+    struct closing c = {.dir = dir, .levels = LOG_DIR_LEVELS};
+    if (stat(dir, &st) != 0 || (st.st_mode & S_IRWXO) == 0)
+        return;
+    CHECK(regex_new(REGEX_NAMES, SLICE(OWN_NAMES), &c.own, NULL) == 0);
+    if (fs_real.list(NULL, dir, close_own, &c) == 0 && !c.is_shared)
         modes_close(dir, 0);
+    regex_free(c.own);
 }

@@ -1,7 +1,7 @@
 /* See whole_reads.h. */
 #include "replication/replicas/reads/whole_reads.h"
 
-#include "replication/replicas/reads/read_check.h"
+#include "replication/replicas/read_check.h"
 #include "replication/replicas/reads/tier_reads.h"
 
 enum error_code replica_read_whole(struct replica *r, const struct replica_read *in,

@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-#include "replication/replicas/reads/read_check.h"
+#include "replication/replicas/read_check.h"
 #include "replication/replicas/replicas_internal.h"
 #include "replication/replicas/scrubber.h"
 #include "replication/scrub/scrub.h"

@@ -2,7 +2,7 @@
 #include "replication/copy/live_dir.h"
 #include "replication/journal/ring.h"
 #include "replication/log/log_internal.h"
-#include "replication/replicas/reads/read_check.h"
+#include "replication/replicas/read_check.h"
 #include "replication/replicas/reads/reads.h"
 #include "tests/unit/replication/journal/journal_fixture.h"
 

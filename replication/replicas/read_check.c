@@ -1,5 +1,5 @@
 /* See read_check.h. */
-#include "replication/replicas/reads/read_check.h"
+#include "replication/replicas/read_check.h"
 
 #include "replication/log/log_parts.h"
 #include "replication/replicas/mending.h"
