@@ -274,7 +274,7 @@ int log_find_in_batch(struct slice batch, const struct batch_header *h, int64_t 
     struct buffer inflated = {0};
     struct slice body;
     struct record r;
-    int found = batch_body(batch, h, LOG_INFLATED_BYTES_MAX, &inflated, &body);
+    int found = batch_body_in_turn(batch, h, LOG_INFLATED_BYTES_MAX, &inflated, &body);
     if (found == 0) {
         struct record_iter it = record_iter(body);
         while ((found = record_next(&it, &r)) > 0) {
@@ -284,6 +284,7 @@ int log_find_in_batch(struct slice batch, const struct batch_header *h, int64_t 
                 break;
         }
     }
+    batch_turn_end(&inflated);
     buffer_deinit(&inflated);
     return found;
 }
@@ -405,10 +406,11 @@ int64_t log_newest_in_batch(struct slice batch, const struct batch_header *h, in
     struct slice body;
     struct record r;
     int64_t newest_ms = -1;
-    if (batch_body(batch, h, LOG_INFLATED_BYTES_MAX, &inflated, &body) == 0)
+    if (batch_body_in_turn(batch, h, LOG_INFLATED_BYTES_MAX, &inflated, &body) == 0)
         for (struct record_iter it = record_iter(body); record_next(&it, &r) > 0;)
             if (h->base_offset + r.offset_delta >= from)
                 newest_ms = MAX(newest_ms, record_timestamp(h, &r));
+    batch_turn_end(&inflated);
     buffer_deinit(&inflated);
     return newest_ms;
 }

@@ -83,7 +83,8 @@ static void notes_add(struct looking *l, const struct batch_header *h)
     size_t before = look->notes.count;
     struct slice body;
     struct record r;
-    int found = batch_body(buffer_slice(&l->batch), h, l->inflated_max, &l->inflated, &body);
+    int found =
+        batch_body_in_turn(buffer_slice(&l->batch), h, l->inflated_max, &l->inflated, &body);
     struct record_iter it = record_iter(found == 0 ? body : SLICE(""));
     while (found >= 0 && (found = record_next(&it, &r)) > 0) {
         struct share_note note = {h->base_offset + r.offset_delta, record_timestamp(h, &r),
@@ -112,6 +113,7 @@ static int notes_read(struct looking *l, struct batches *b)
             break;
         if (wanted)
             notes_add(l, &b->header);
+        batch_turn_end(&l->inflated);
         look->saw_gaps |=
             batch.first_offset > end ||
             (wanted && b->header.records_count < batch.end_offset - batch.first_offset);

@@ -19,6 +19,7 @@
 #define ACKS_NONE      0
 #define ACKS_ALL       -1
 #define TIMEOUT_MS_MIN 1000 /* time for the disk: clients without a timeout send 0 */
+#define UNPACKED_PARTS 3    /* one batch may take a third of client.memory.max.bytes */
 #define JUDGED_WEIGHT  4    /* a byte under schema validation counts as so many */
 
 /* A batch and its rules. */
@@ -36,6 +37,7 @@ struct checked {
 struct produce_scratch {
     struct buffer inflated;
     struct buffer rebuilt;
+    struct codec_bill bill;
     VEC(struct checked) ahead; /* checked batches, in the order of the request */
     size_t ahead_used;
     struct validation *validation; /* NULL if no topic of the request asks for it */
@@ -62,7 +64,6 @@ static void errors_fill(struct request *req, const struct validated *v,
     if (v->record_errors_count == 0)
         return;
     out->record_errors = produce_record_error_array(&req->arena, v->record_errors_count);
-    CHECK(out->record_errors != NULL);
     out->record_errors_count = v->record_errors_count;
     for (int i = 0; i < v->record_errors_count; i++) {
         out->record_errors[i].batch_index = v->record_errors[i].batch_index;
@@ -167,7 +168,8 @@ static enum error_code append_or_keep(struct request *req, struct replica *r, st
     struct txn_guard guard = {.header = header};
     if (!txn_append_must_wait(req->state, r, &guard))
         return append_to(req, r, batch, &guard, in->acks, out);
-    return txn_appends_keep(req->state, r, batch, &guard, out);
+    enum error_code err = txn_appends_keep(req->state, r, batch, &guard, out);
+    return err == ERR_NOT_LEADER_OR_FOLLOWER ? refuse(req, err, false) : err;
 }
 
 /* With errors about its records, a producer also gets the log's start offset. Records before it are
@@ -199,6 +201,7 @@ static void check(struct request *req, struct replica *r, size_t inflated_max,
 {
     replica_rules(r, &c->rules);
     c->rules.produce_version = req->header.api_version;
+    c->rules.bill = &scratch->bill;
     c->rules.decompressed_batch_bytes_max =
         MIN(c->rules.decompressed_batch_bytes_max, inflated_max);
     /* A time that the broker writes into records decides when they expire. */
@@ -225,11 +228,13 @@ static enum error_code append(struct request *req, struct checked *c,
     err = c->err;
     if (err == ERR_NONE && c->is_unsure) {
         c->v.error_message = SLICE("this node cannot look up the schemas of the records now");
-        err = refuse(req, ERR_NOT_LEADER_OR_FOLLOWER, false);
+        err = ERR_NOT_LEADER_OR_FOLLOWER;
     }
     if (err == ERR_NONE)
         err = validated_finish(&c->v, &c->rules, c->now_ms, &scratch->inflated, &scratch->rebuilt,
                                &batch);
+    if (err == ERR_NOT_LEADER_OR_FOLLOWER) /* for a lack of schemas or of memory */
+        err = refuse(req, err, false);
     if (err == ERR_NONE)
         err = append_or_keep(req, r, batch, &c->v.header, out);
     else
@@ -380,7 +385,14 @@ static void scratch_deinit(struct produce_scratch *scratch)
 {
     buffer_deinit(&scratch->inflated);
     buffer_deinit(&scratch->rebuilt);
+    charge_end(&scratch->bill.charge);
     vec_deinit(&scratch->ahead);
+}
+
+static struct codec_bill bill_of(const struct request *req)
+{
+    size_t most = (size_t)config_number(req->parts->config, CONFIG_CLIENT_MEMORY) / UNPACKED_PARTS;
+    return (struct codec_bill){conn_payer(req->conn), .bytes_max = MAX(most, CODEC_FREE_BYTES)};
 }
 
 static void refuse_all(const struct produce_request *in, struct request *req,
@@ -553,7 +565,7 @@ static void append_all(struct request *req, struct validation *validation) ON(NE
         finish(req);
         return;
     }
-    struct produce_scratch scratch = {.validation = validation};
+    struct produce_scratch scratch = {.bill = bill_of(req), .validation = validation};
     bool stays = check_ahead(req, &scratch);
     if (!stays)
         conn_note_large(req->conn, req);
