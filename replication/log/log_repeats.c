@@ -8,8 +8,7 @@
 struct repeat {
     struct slice batch;
     const struct batch_header *header;
-    struct slice body; /* of `batch`, once it is needed */
-    struct buffer inflated, stored_inflated;
+    struct slice body; /* of `batch`, while it is compared */
 };
 
 static bool fields_equal(struct slice a, struct slice b)
@@ -38,6 +37,26 @@ static int bodies_differ(const struct repeat *r, struct slice stored_body, int64
     return found;
 }
 
+/* Does the same for a whole stored batch. One turn covers both bodies, if either is large. */
+static int unpacked_differ(struct repeat *r, struct slice stored, const struct batch_header *h,
+                           int64_t shift)
+{
+    struct buffer inflated = {0}, stored_inflated = {0};
+    struct slice stored_body;
+    int err = batch_body_in_turn(r->batch, r->header, LOG_INFLATED_BYTES_MAX, &inflated, &r->body);
+    bool has_turn = inflated.size > CODEC_FREE_BYTES;
+    if (err == 0)
+        err = (has_turn ? batch_body : batch_body_in_turn)(stored, h, LOG_INFLATED_BYTES_MAX,
+                                                           &stored_inflated, &stored_body);
+    int differs = err == 0 ? bodies_differ(r, stored_body, shift) : err;
+    if (!has_turn)
+        batch_turn_end(&stored_inflated);
+    buffer_deinit(&stored_inflated);
+    batch_turn_end(&inflated);
+    buffer_deinit(&inflated);
+    return differs;
+}
+
 /* Reads the batch into log->scratch. Returns 1, 0 if the log no longer has it, or -errno. */
 static int stored_load(struct log *log, int64_t base_offset, struct log_found *at)
 {
@@ -61,17 +80,10 @@ static int batches_differ(struct log *log, struct repeat *r, const struct produc
         (shift == 0 && known->crc != 0 && known->crc == h->crc))
         return 0;
     struct log_found at;
-    struct slice stored_body;
     int found = stored_load(log, known->base_offset, &at);
-    int err = MIN(found, 0);
-    if (found > 0 && slice_is_null(r->body))
-        err = batch_body(r->batch, h, LOG_INFLATED_BYTES_MAX, &r->inflated, &r->body);
-    if (found > 0 && err == 0)
-        err = batch_body(buffer_slice(&log->scratch), &at.header, LOG_INFLATED_BYTES_MAX,
-                         &r->stored_inflated, &stored_body);
     at.segment->suspect |= found == -EBADMSG || found == -EIO;
     log->suspicion |= at.segment->suspect;
-    return found > 0 && err == 0 ? bodies_differ(r, stored_body, shift) : err;
+    return found > 0 ? unpacked_differ(r, buffer_slice(&log->scratch), &at.header, shift) : found;
 }
 
 enum error_code log_check_repeat(struct log *log, struct slice batch, const struct batch_header *h)
@@ -81,8 +93,6 @@ enum error_code log_check_repeat(struct log *log, struct slice batch, const stru
     int differs = 0;
     for (int i = 0; differs == 0 && p != NULL && i < p->batches_count; i++)
         differs = batches_differ(log, &r, &p->batches[i]);
-    buffer_deinit(&r.inflated);
-    buffer_deinit(&r.stored_inflated);
     if (differs <= 0)
         return differs == 0 ? ERR_NONE : ERR_KAFKA_STORAGE_ERROR;
     return batch_is_transactional(h) ? ERR_UNKNOWN_PRODUCER_ID : ERR_OUT_OF_ORDER_SEQUENCE_NUMBER;

@@ -16,7 +16,7 @@ from watched import watched_node
 MIB = 1 << 20
 BUDGET = 96 * MIB
 BATCH_MAX = BUDGET // 3
-NOT_LEADER_OR_FOLLOWER, MESSAGE_TOO_LARGE = 6, 10
+NOT_LEADER_OR_FOLLOWER, MESSAGE_TOO_LARGE, OUT_OF_ORDER_SEQUENCE_NUMBER = 6, 10, 45
 
 
 def zstd(window_log):
@@ -85,6 +85,17 @@ def test_searches_by_time_take_turns(watched):
     offsets, peak = at_once(watched, lambda conn, p: {
         api.list_offsets(conn, "timed", 1005, partition=p).offset for _ in range(5)})
     assert offsets == [{5}] * 8 and peak < BUDGET * 2 // 3
+
+
+def test_comparisons_with_a_stored_batch_take_turns(watched):
+    with watched.node.as_user("admin") as conn:
+        producer = ask(conn, "InitProducerId", 1, transactional_id=None)["producer_id"], 0, 0
+        large = batch([bytes(28 * MIB)], producer=producer, **CODECS["zstd"])
+        assert [send(conn, "kept", large, p) for p in range(8)] == [0] * 8
+    other = batch([b"other"], producer=producer)
+    errors, peak = at_once(watched, lambda conn, p: {
+        send(conn, "kept", other, p) for _ in range(5)})
+    assert errors == [{OUT_OF_ORDER_SEQUENCE_NUMBER}] * 8 and peak < BUDGET * 2 // 3
 
 
 def test_batches_that_wait_for_their_transaction_are_charged(watched):
