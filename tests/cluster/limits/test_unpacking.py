@@ -36,7 +36,7 @@ CODECS = {"gzip": {"codec": 1}, "zstd": zstd(21), "zstd with a large window": zs
 def watched(request):
     for made in watched_node(request, client_memory_max_bytes=BUDGET, num_network_threads=4):
         with made.node.as_user("admin") as admin:
-            for name, codec in [("kept", "producer"), ("packed", "zstd"), ("plain", "uncompressed")]:
+            for name, codec in ("kept", "producer"), ("packed", "zstd"), ("plain", "uncompressed"):
                 spec = api.topic_spec(name, 8, configs={"compression.type": codec})
                 assert api.create_topics(admin, [spec])[name].error == 0
                 until(lambda: api.produce(admin, name, batch([b"x"]), partition=7).error == 0)
