@@ -98,7 +98,7 @@ enum first_topic_step first_topic_decide(const struct config *c, const struct im
         return FIRST_TOPIC_NOTE;
     *command =
         (struct create_topic){.name = topic->name, .partitions = -1, .replication_factor = -1};
-    command_complete(c, img->brokers_count, topic, command, configs);
+    command_complete(c, gathering_takers(img), topic, command, configs);
     return metadata_check_create_topic(img, command, reason) == ERR_NONE ? FIRST_TOPIC_CREATE
                                                                          : FIRST_TOPIC_WAIT;
 }

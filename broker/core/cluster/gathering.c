@@ -2,8 +2,18 @@
 #include "broker/core/cluster/gathering.h"
 
 #include "broker/core/config/first_topics.h"
+#include "coord/image/cordon.h"
 #include "coord/image/min_isr.h"
+#include "coord/metadata/placement.h"
 #include "coord/quorum/quorum.h"
+
+int gathering_takers(const struct image *img)
+{
+    int count = 0;
+    FOR_EACH (b, img->brokers, img->brokers_count)
+        count += placement_allows(img, (*b)->node_id) && !drain_is_wanted(img, (*b)->node_id);
+    return count;
+}
 
 int16_t gathering_unset_replicas(int brokers_count)
 {
@@ -19,7 +29,7 @@ int16_t gathering_replicas(const struct config *c, int brokers_count)
 
 int gathering_minimum(const struct image *img)
 {
-    return min_isr_of(img, MIN_ISR_UNSET, gathering_unset_replicas(img->brokers_count), 0);
+    return min_isr_of(img, MIN_ISR_UNSET, gathering_unset_replicas(gathering_takers(img)), 0);
 }
 
 int gathering_expected(const struct config *c, int voters_count)

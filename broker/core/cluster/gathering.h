@@ -28,6 +28,9 @@ struct quorum_status;
 /* Without a default.replication.factor, a topic gets a replica on each broker, up to this many. */
 #define GATHERING_REPLICAS 3
 
+/* The number of brokers that take new replicas. One that is down counts, but not one that is
+ * cordoned or drained. */
+int gathering_takers(const struct image *img);
 /* The replicas of a new topic that names no number, in a cluster of so many brokers. */
 int16_t gathering_replicas(const struct config *c, int brokers_count);
 /* The same without the setting. */

@@ -123,7 +123,8 @@ static struct slice initial_of(struct request *req, struct slice name, struct sl
     if (req->image != NULL && slice_equals_text(name, config_name(CONFIG_MIN_INSYNC)))
         return arena_printf(&req->arena, "%d", gathering_minimum(req->image));
     if (req->image != NULL && slice_equals_text(name, config_name(CONFIG_REPLICATION_FACTOR)))
-        return arena_printf(&req->arena, "%d", gathering_unset_replicas(req->image->brokers_count));
+        return arena_printf(&req->arena, "%d",
+                            gathering_unset_replicas(gathering_takers(req->image)));
     return initial;
 }
 

@@ -95,7 +95,7 @@ static void create(struct request *req, struct submissions *all, int32_t i)
                              .partitions = info->partitions,
                              .replication_factor = info->replication_factor};
     if (c.replication_factor == 0 || c.replication_factor == -1)
-        c.replication_factor = gathering_replicas(req->parts->config, req->image->brokers_count);
+        c.replication_factor = gathering_replicas(req->parts->config, gathering_takers(req->image));
     c.configs = arena_need(&req->arena, sizeof(*c.configs) * (size_t)info->topic_configs_count);
     FOR_EACH (config, info->topic_configs, info->topic_configs_count)
         c.configs[c.configs_count++] =

@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "broker/core/cluster/first_topics.h"
+#include "broker/core/cluster/gathering.h"
 #include "broker/core/config/topic_settings.h"
 #include "broker/core/requests/access.h"
 #include "broker/core/requests/catch_up.h"
@@ -109,8 +110,8 @@ static void command_fill(struct request *req, const struct create_topics_topic *
         c->configs[i] =
             (struct image_config){in->configs[i].name, config_value_trim(in->configs[i].value)};
     if (c->assignments_count == 0)
-        first_topic_defaults(&req->node->config, req->image != NULL ? req->image->brokers_count : 0,
-                             c, arena_need(&req->arena, sizeof(*c->configs)));
+        first_topic_defaults(&req->node->config, gathering_takers(req->image), c,
+                             arena_need(&req->arena, sizeof(*c->configs)));
     if (offsets_topic_is_meant(req->image, c->name))
         offsets_topic_prepare(c, &req->arena);
 }

@@ -2,6 +2,7 @@
 #include "broker/handlers/topics/topic_create.h"
 
 #include "broker/core/cluster/first_topics.h"
+#include "broker/core/cluster/gathering.h"
 #include "broker/core/requests/request_gate.h"
 #include "broker/core/requests/request_quota.h"
 #include "broker/features/offsets_topic/topic.h"
@@ -29,7 +30,7 @@ void topic_create_default(struct request *req, struct submissions *all, const st
                           request_submitted *done)
 {
     struct image_config policy;
-    struct create_topic c = command_of(req, *name, req->image->brokers_count, &policy);
+    struct create_topic c = command_of(req, *name, gathering_takers(req->image), &policy);
     c.topic_id = rng_system_uuid();
     if (offsets_topic_is_meant(req->image, *name)) {
         c.partitions = OFFSETS_TOPIC_PARTITIONS;

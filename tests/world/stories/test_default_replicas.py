@@ -5,6 +5,7 @@ import time
 import pytest
 from confluent_kafka import Producer
 
+from commands import set_broker
 from millrace_cluster import until
 from raw import api
 from raw.records import batch
@@ -24,6 +25,12 @@ def produce_to_new_topic(cluster, topic):
     producer = Producer({"bootstrap.servers": cluster.bootstrap()})
     producer.produce(topic, b"an order", partition=0, on_delivery=lambda e, _: errors.append(e))
     assert producer.flush(30) == 0 and errors == [None]
+
+
+def start_controller(cluster, node):
+    cluster.start_only(node, env={
+        "KAFKA_PROCESS_ROLES": "controller",
+        "KAFKA_LISTENERS": f"CONTROLLER://{cluster.quorum_address(node)}"})
 
 
 @pytest.mark.parametrize("nodes, replicas, in_sync", [(1, 1, 1), (2, 2, 1), (3, 3, 2), (5, 3, 2)])
@@ -75,8 +82,7 @@ def test_a_number_in_the_file_is_obeyed(make_cluster):
 def test_the_first_topic_waits_for_the_brokers_of_a_single_controller(make_cluster):
     cluster = make_cluster(0, **UNSET)
     cluster.voters = [1]
-    cluster.start_only(1, env={"KAFKA_PROCESS_ROLES": "controller",
-                               "KAFKA_LISTENERS": f"CONTROLLER://{cluster.quorum_address(1)}"})
+    start_controller(cluster, 1)
     cluster.start_only(2)
     time.sleep(1)
     producer = Producer({"bootstrap.servers": cluster.address(2)})
@@ -86,3 +92,15 @@ def test_the_first_topic_waits_for_the_brokers_of_a_single_controller(make_clust
         cluster.start_only(node)
     assert producer.flush(30) == 0
     assert len(cluster.partition("early", node=2).replicas) == 3
+
+
+def test_a_cordoned_broker_does_not_count(make_cluster):
+    cluster = make_cluster(3, **UNSET)
+    set_broker(cluster.bootstrap(), 3, "cordoned.log.dirs", "*")
+    cluster.settle()
+    with cluster.connect(1) as conn:
+        assert api.create_topics(conn, [api.topic_spec("asked", 1, -1)])["asked"].error == 0
+    produce_to_new_topic(cluster, "used")
+    for topic in "used", "asked":
+        assert sorted(cluster.partition(topic).replicas) == [1, 2]
+    assert setting(cluster, BROKER, "1", "default.replication.factor") == 2

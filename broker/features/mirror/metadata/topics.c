@@ -48,7 +48,8 @@ bool topics_choose(const struct mirror_task *task, struct slice name)
 int16_t topics_replicas(const struct mirror_task *task, const struct metadata_topic_result *source)
 {
     struct slice given = mirror_setting(task->mirror, MIRROR_REPLICAS);
-    int64_t usual = gathering_replicas(task->parts->config, task->img->brokers_count), count = 0;
+    int brokers_count = gathering_takers(task->img);
+    int64_t usual = gathering_replicas(task->parts->config, brokers_count), count = 0;
     FOR_EACH (digit, given.data, given.size)
         count = count * 10 + (*digit - '0');
     if (count > 0)
@@ -56,7 +57,7 @@ int16_t topics_replicas(const struct mirror_task *task, const struct metadata_to
     count = IMAGE_REPLICAS_MAX; /* a partition that is moving has more than the others */
     FOR_EACH (p, source->partitions, source->partitions_count)
         count = MIN(count, p->replica_nodes_count);
-    return (int16_t)MAX(usual, MIN(count, task->img->brokers_count));
+    return (int16_t)MAX(usual, MIN(count, brokers_count));
 }
 
 static void removal_note(void *arg, struct uuid topic_id, int32_t partition)

@@ -21,7 +21,7 @@ static struct create_topic creation(const struct config *c, const struct image *
     return (struct create_topic){.name = topic,
                                  .topic_id = id,
                                  .partitions = (int32_t)config_number(c, CONFIG_NUM_PARTITIONS),
-                                 .replication_factor = gathering_replicas(c, img->brokers_count),
+                                 .replication_factor = gathering_replicas(c, gathering_takers(img)),
                                  .configs = setting,
                                  .configs_count = 1};
 }
