@@ -145,28 +145,38 @@ static void compare(const struct image *img, const struct first_topic *topic)
                  SLICE_ARG(t->name), t->partitions_count, replicas_of(t), SLICE_ARG(policy_of(t)));
 }
 
-/* Every voter is a broker, too, unless it has the role `controller` alone. */
-static bool brokers_are_there(const struct first_topics *f, const struct image *img, int64_t now_ms)
+/* The wait counts from the first broker, because nodes that only vote may start long before it. */
+static bool brokers_are_there(struct first_topics *f, const struct image *img, int voters_count,
+                              int64_t now_ms)
 {
-    struct quorum_status status;
     int active = 0;
-    quorum_status(f->quorum, &status);
     FOR_EACH (b, img->brokers, img->brokers_count)
         active += image_broker_here(img, (*b)->node_id);
-    return active >= gathering_awaited(f->config, status.voters_count) ||
-           (active > 0 && now_ms - f->began_ms >= GATHERING_MS);
+    if (f->began_ms == 0 || active == 0)
+        f->began_ms = now_ms;
+    return active >= gathering_awaited(f->config, voters_count) ||
+           now_ms - f->began_ms >= GATHERING_MS;
+}
+
+/* A topic that names no number of replicas waits for the expected brokers as long as a request. */
+static bool lacks_replicas(const struct first_topics *f, const struct image *img, int voters_count,
+                           int64_t now_ms)
+{
+    int expected = gathering_expected(f->config, voters_count);
+    return now_ms - f->began_ms < GATHERING_LATE_MS &&
+           gathering_lacks(img, expected, gathering_replicas(f->config, expected));
 }
 
 void first_topics_tick(struct first_topics *f, const struct image *img, int64_t now_ms)
 {
     struct slice rest = slice_from_text(config_text(f->config, CONFIG_CREATE_TOPICS));
     struct first_topic topic;
+    struct quorum_status status;
     struct buffer names = {0};
     if (slice_is_null(rest) || atomic_load(&f->asked) > 0)
         return;
-    if (f->began_ms == 0)
-        f->began_ms = now_ms;
-    if (!brokers_are_there(f, img, now_ms))
+    quorum_status(f->quorum, &status);
+    if (!brokers_are_there(f, img, status.voters_count, now_ms))
         return;
     while (first_topic_next(&rest, &topic) > 0) {
         struct image_config config;
@@ -182,7 +192,9 @@ void first_topics_tick(struct first_topics *f, const struct image *img, int64_t 
             buffer_printf(&names, "%s" SLICE_FMT, names.size > 0 ? "," : "", SLICE_ARG(topic.name));
             break;
         case FIRST_TOPIC_CREATE:
-            create(f, &c);
+            if (topic.replication_factor > 0 ||
+                !lacks_replicas(f, img, status.voters_count, now_ms))
+                create(f, &c);
             break;
         case FIRST_TOPIC_WAIT:
             if (!f->told)

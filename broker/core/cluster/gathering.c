@@ -45,7 +45,8 @@ int gathering_expected(const struct config *c, int voters_count)
 int gathering_awaited(const struct config *c, int voters_count)
 {
     int expected = gathering_expected(c, voters_count);
-    return c->is_controller ? expected : MAX(expected, gathering_replicas(c, GATHERING_REPLICAS));
+    bool is_both = c->is_controller && c->is_broker;
+    return is_both ? expected : MAX(expected, gathering_replicas(c, GATHERING_REPLICAS));
 }
 
 enum cluster_start gathering_judge(const struct image *img, int expected)

@@ -94,6 +94,20 @@ def test_the_first_topic_waits_for_the_brokers_of_a_single_controller(make_clust
     assert len(cluster.partition("early", node=2).replicas) == 3
 
 
+@pytest.mark.parametrize("voters, apart_s", [([1], 1), ([1, 2, 3], 6)])
+def test_listed_topics_wait_for_brokers_that_start_long_after_the_controllers(
+        make_cluster, voters, apart_s):
+    cluster = make_cluster(0, create_topics="listed", **UNSET)
+    cluster.voters = voters
+    for node in voters:
+        start_controller(cluster, node)
+    time.sleep(30)
+    for node in 4, 5, 6:
+        cluster.start_only(node)
+        time.sleep(apart_s)
+    assert len(until(lambda: cluster.partition("listed", node=4), what="the topic").replicas) == 3
+
+
 def test_a_cordoned_broker_does_not_count(make_cluster):
     cluster = make_cluster(3, **UNSET)
     set_broker(cluster.bootstrap(), 3, "cordoned.log.dirs", "*")
