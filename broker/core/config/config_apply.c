@@ -187,7 +187,7 @@ static int take_unknown(const struct config_given *g)
         return 0;
     const char *guard = config_foreign_guard(g->name);
     const char *name = is_showable(g) ? g->name : "[hidden]";
-    if (guard != NULL && *g->value != '\0')
+    if (guard != NULL && *g->value != '\0' && strcasecmp(g->value, "none") != 0)
         return config_refuse_given(g, true, guard);
     if (guard != NULL || config_foreign_has(slice_from_text(g->name)))
         LOG_INFO("a setting of Kafka has no effect here", "key=%s where=%s", name, g->where);

@@ -125,6 +125,8 @@ TEST(protection_that_is_not_there_is_refused)
     assert_right(PLAIN "|sasl.enabled.mechanisms=PLAIN|sasl.jaas.config=x");
     assert_right(PLAIN "|listener.name.plaintext.plain.sasl.jaas.config=x");
     assert_wrong(PLAIN "|create.topic.policy.class.name=Mine");
+    assert_wrong(PLAIN "|tls.external.client.auth=required");
+    assert_right(PLAIN "|tls.external.client.auth=none");
     assert_wrong("listeners=SSL://:9092," QUORUM "|listener.name.tls.ssl.client.auth=required");
     assert_right("listeners=SSL://:9092," QUORUM "|listener.name.ssl.ssl.client.auth=required");
     assert_right(PLAIN "|authorizer.class.name=|num.io.threads=8|zookeeper.connect=zk:2181"
