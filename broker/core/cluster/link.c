@@ -110,9 +110,10 @@ static void hello_accepted(struct link *l, const struct broker_hello_response *r
         replicas_set_broker_epoch(l->parts.replicas, r->broker_epoch);
     bool was_fenced = atomic_exchange(&self->fenced, r->fenced);
     /* The lease starts when the hello was sent, because the controller cannot have received it
-     * earlier. */
-    deadline_set_after(&self->lease, &l->hello_sent,
-                       MUTANT(MUTANT_LEASE_NEVER_ENDS) ? INT64_MAX / 2 : r->lease_ms);
+     * earlier. A broker whose metadata is old gets none, so its last one grows old (rights.h). */
+    if (!r->fenced || r->lease_ms > 0)
+        deadline_set_after(&self->lease, &l->hello_sent,
+                           MUTANT(MUTANT_LEASE_NEVER_ENDS) ? INT64_MAX / 2 : r->lease_ms);
     atomic_store(&self->common_index, r->common_index);
     read_lease_heard(l->reads);
     if (was_fenced != r->fenced)

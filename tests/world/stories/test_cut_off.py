@@ -89,6 +89,27 @@ def test_users_and_acls_are_trusted_for_ten_seconds(secured):
         assert api.metadata(conn, ["t"]).topics[0].error == 0
 
 
+def test_a_broker_that_gets_no_metadata_trusts_no_old_users_either(secured):
+    """The controller still answers its heartbeats."""
+    node, other = sorted(set(secured.ids()) - {secured.controller()})
+    registries = {password: Registry(secured, node, f"bob:{password}", host=f"127.0.1.{node}")
+                  for password in ("p", "another")}
+
+    def close(port):
+        for peer in set(secured.ids()) - {node}:
+            MODEL.links[peer][node].closed_port = port
+
+    close(int(secured.quorum_address(node).split(":")[1]))
+    with secured.connect(other) as conn:
+        set_password(conn, "bob", "another")
+    time.sleep(2 * TRUSTED_S)
+    with log_in(secured, node, "bob") as conn, pytest.raises(Closed):
+        ask(conn, "DescribeDelegationToken", 3, owners=None)
+    assert registries["p"].refusal("GET", "/subjects", says="lost the quorum")
+    close(0)
+    until(lambda: registries["another"].call("GET", "/subjects")[0] == 200, 120)
+
+
 def test_an_open_cluster_goes_on_reading(cluster):
     cluster.create_on("t", [1, 2, 3])
     cluster.write("t", [b"secret"])
