@@ -6,6 +6,7 @@
 #include "cli/cli.h"
 #include "cli/kafka_tools/kafka_names.h"
 #include "cli/node/storage_command.h"
+#include "cli/records/job.h"
 #include "coord/database/mapped_files.h"
 #include "coord/database/query.h"
 #include "proto/base/check.h"
@@ -17,7 +18,9 @@ int main(int argc, char **argv)
     /* A command may end while another thread still uses OpenSSL, so exit() must not free it. */
     CHECK(OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) == 1);
     /* Whatever a library or a command creates, other users cannot read it. */
-    umask(umask(0) | S_IWGRP | S_IRWXO);
+    mode_t callers = umask(0);
+    umask(callers | S_IWGRP | S_IRWXO);
+    job_set_umask(callers);
     mapped_files_allocate();
     if (argc == 2 && strcmp(argv[0], QUERY_PROGRAM) == 0)
         query_serve(argv[1], config_may_be_secret);

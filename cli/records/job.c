@@ -8,6 +8,7 @@
 #include <spawn.h>
 #include <stdio.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -55,6 +56,13 @@ static int input_open(struct slice value)
     return fd;
 }
 
+static mode_t commands_umask;
+
+void job_set_umask(mode_t mask)
+{
+    commands_umask = mask;
+}
+
 int job_start(struct records_job *j, const char *command, const struct shown *record)
 {
     char *words[] = {(char *)"sh", (char *)"-c", (char *)(uintptr_t)command, NULL};
@@ -76,7 +84,9 @@ int job_start(struct records_job *j, const char *command, const struct shown *re
     posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF);
     posix_spawn_file_actions_init(&files);
     posix_spawn_file_actions_adddup2(&files, input, STDIN_FILENO);
+    mode_t own = umask(commands_umask);
     int rc = -posix_spawn(&j->pid, "/bin/sh", &files, &attributes, words, environ);
+    umask(own);
     posix_spawn_file_actions_destroy(&files);
     posix_spawnattr_destroy(&attributes);
     close(input);

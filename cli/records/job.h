@@ -10,6 +10,8 @@ struct records_job {
     int fd; /* readable when the process has ended */
 };
 
+/* The commands get this umask, and not the stricter one of this program. */
+void job_set_umask(mode_t mask);
 /* The command reads the value from standard input, and finds the rest in variables. 0 or -errno. */
 int job_start(struct records_job *j, const char *command, const struct shown *record) MUST_CHECK;
 /* Returns the exit status as a shell shows it, or -1 if the command still runs after wait_ms. */

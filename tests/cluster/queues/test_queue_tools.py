@@ -1,5 +1,6 @@
 """Queues as people see them: the manual, millrace queue, why, metrics and the console's API."""
 import json
+import os
 import subprocess
 
 import manual
@@ -71,6 +72,17 @@ def test_a_command_keeps_its_record_beyond_the_lock_and_can_reject(shared):
     assert said.splitlines() == [
         "0 1", "1 1", "millrace: slow-0, offset 1, delivery 1: status 65, rejected"]
     assert depth(described(queue)) == (0, 0, 0, 0, 0)
+
+
+def test_a_command_has_the_umask_of_its_caller(shared):
+    queue = Queue(shared, "masked")
+    queue.produce(1)
+    before = os.umask(0o002)
+    try:
+        said = run(shared, "queue", "consume", queue.group, queue.topic, "-c", 1, "--exec", "umask")
+    finally:
+        os.umask(before)
+    assert said.split() == ["0002"]
 
 
 def test_a_worker_whose_command_is_missing_stops(shared):
