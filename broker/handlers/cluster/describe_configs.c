@@ -15,6 +15,7 @@
 #include "coord/image/topic_name.h"
 #include "coord/metadata/voters.h"
 #include "proto/base/log_levels.h"
+#include "proto/restore_marks.h"
 
 #define AT_ONCE 20 /* more resources than this would occupy a network thread for too long */
 
@@ -86,13 +87,19 @@ static void topic_fill(struct request *req, const struct image_topic *topic,
                        struct describe_configs_result *o)
 {
     struct config_node node = topic_config_node(&req->node->config);
+    int64_t restored_ms = topic_retention_from_ms(req->image, NULL);
     o->configs = describe_configs_config_array(&req->arena, topic_configs_count);
     for (int i = 0; i < topic_configs_count; i++) {
         const struct topic_config *tc = &topic_configs[i];
-        if (!asked_for(in, slice_from_text(tc->name)) || !topic_config_is_shown(tc, topic))
+        /* A mirror of a restored cluster needs that time, or it deletes what was restored. */
+        bool is_restored = restored_ms > 0 && strcmp(tc->name, RETENTION_FROM_MS) == 0;
+        if (!asked_for(in, slice_from_text(tc->name)) ||
+            !(is_restored || topic_config_is_shown(tc, topic)))
             continue;
         struct topic_config_layer layers[TOPIC_CONFIG_LAYERS_MAX];
         int count = topic_config_layers(req->image, topic, tc, &node, layers);
+        if (is_restored)
+            layers[count - 1].value = arena_printf(&req->arena, "%lld", (long long)restored_ms);
         config_fill(req, tc, layers, count, &o->configs[o->configs_count++]);
     }
 }

@@ -215,6 +215,28 @@ def test_a_restored_site_gets_its_records_back_from_its_copy(restored):
     until(lambda: east.acls("bob") == [])
 
 
+def test_the_copy_of_a_restored_cluster_keeps_the_restored_records(make_cluster, tmp_path):
+    east = moves.Side(make_cluster(1, log_retention_check_interval_ms=3600000))
+    west = moves.Side(make_cluster(1, log_retention_check_interval_ms=50))
+
+    def fill(side, topic):
+        side.create(topic, **{"retention.ms": "3600000"})
+        Tier(side.cluster, None).fill(topic, 1, first_ms=records.now_ms() - 7200000)
+
+    def ends(topic):
+        return [Tier(west.cluster, None).offset(topic, end).offset for end in (-2, -1)]
+
+    fill(east, "orders")
+    backups.millrace("backup", east.cluster, 1, tmp_path / "backup")
+    backups.restore(east.cluster, {1: tmp_path / "backup"})
+    west.run("mirror", "create", "east", "--source", east.bootstrap())
+    until(lambda: ends("orders")[1] == 1, 60, "the copy")
+    for witness in "first", "second":
+        fill(west, witness)
+        until(lambda: ends(witness) == [1, 1], what="retention")
+    assert ends("orders") == [0, 1]
+
+
 def test_a_copy_follows_a_restored_site_on_request_but_never_splices(restored, tmp_path):
     east, west = restored
     assert "goes back by 10 offsets" in west.mirror("resume", "--cut", "--dry-run")
