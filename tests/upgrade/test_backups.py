@@ -57,6 +57,23 @@ def test_both_versions_build_on_each_others_backups_of_a_cluster(make_cluster, t
     assert [m.value() for m in read_messages(cluster.bootstrap(), "orders", 1)] == values
 
 
+def test_the_release_can_change_a_topic_that_was_undeleted_before_the_raise(make_cluster):
+    cluster, released = make_cluster(0), {"MILLRACE": server(RELEASES[0])}
+
+    def topic(*words):
+        subprocess.run([BINARY, "topic", *words, "-b", cluster.bootstrap()], check=True)
+
+    cluster.run("up", 1, env=released)
+    cluster.create_topic("orders", 1, 1)
+    cluster.stop(1)
+    cluster.start(1)
+    topic("delete", "orders", "--yes")
+    topic("undelete", "orders")
+    cluster.stop(1)
+    cluster.run("start", 1, env=released)
+    topic("set", "orders", "retention.ms=-1")
+
+
 def test_the_release_refuses_an_incomplete_backup(make_cluster, tmp_path):
     cluster, url = make_cluster(1), tmp_path / "backup"
     cluster.create_topic("half", 1, 1, max_message_bytes="0",

@@ -11,6 +11,8 @@
 #include "proto/restore_marks.h"
 
 #define SUBMIT_MS 10000
+/* Below this level, a node may run that refuses every change of a topic with RETENTION_FROM_MS. */
+#define RETENTION_FROM_LEVEL 7
 
 static void refuse(struct request *req, enum error_code err, struct slice message) ON(NET)
 {
@@ -45,7 +47,7 @@ static void submit(struct request *req, struct buffer *command) ON(NET)
         buffer_deinit(command);
     else
         submissions_add(req, all, command, &out->error_code, &out->error_message);
-    if (!in->validate_only && !in->purges)
+    if (!in->validate_only && !in->purges && level_of(req->image) >= RETENTION_FROM_LEVEL)
         retention_begin_anew(req, all);
     submissions_end(req, all);
 }
