@@ -233,11 +233,16 @@ static enum error_code only_records(enum error_code err, const struct replica_re
 
 /* Consumers stop where the answer says that the log ends. So while more may be committed, it names
  * a later end; a client would take -1 for an end that it has passed. A consumer that has read all
- * that is known waits, as a new leader usually learns its end at once, and then gets an error. */
-static void end_tell(const struct replica_read *want, const struct partition_read *read,
-                     bool has_lease, struct fetch_end *end, struct fetch_partition_result *o)
+ * that is known waits, as a new leader usually learns its end at once, and then gets an error.
+ * A busy follower is always a little behind, which is no error for a consumer that names a rack.
+ * Other clients take it for the leader, and an empty answer below its end for a gap in the log. */
+static void end_tell(const struct request *req, const struct replica_read *want,
+                     const struct partition_read *read, bool has_lease, struct fetch_end *end,
+                     struct fetch_partition_result *o)
 {
-    bool is_known = has_lease && read->knows_end;
+    const struct fetch_request *in = req->in;
+    bool is_behind = read->possible_end > read->high_watermark && in->rack_id.size == 0;
+    bool is_known = has_lease && read->knows_end && !is_behind;
     end->is_unknown = !is_known && !read->diverging && is_at_end(want, read);
     o->high_watermark = MAX(read->possible_end, read->high_watermark + (is_known ? 0 : 1));
     if (want->upto == READ_TO_LAST_STABLE && o->high_watermark > read->high_watermark)
@@ -293,7 +298,7 @@ static enum error_code read_one(struct request *req, const struct fetch_state *s
         read_fill(req, &read, o, round);
     st->committed[i].high_watermark = read.high_watermark;
     if (err == ERR_NONE && st->replica_id < 0 && o->preferred_read_replica < 0)
-        end_tell(&want, &read, reading == READING_ALL, &st->committed[i], o);
+        end_tell(req, &want, &read, reading == READING_ALL, &st->committed[i], o);
     /* Only Kafka's metadata log uses this field. Older followers ignore it. */
     if ((err == ERR_NONE || err == ERR_OFFSET_OUT_OF_RANGE) && st->replica_id >= 0 &&
         read.log.purges.end_offset > 0)

@@ -59,6 +59,22 @@ def test_a_new_leader_that_cannot_commit_tells_no_end(cluster, isolation):
         assert len(command.communicate()[0].split()) == RECORDS and command.returncode == 0
 
 
+def test_a_follower_that_has_more_than_it_may_serve_tells_no_end(cluster):
+    other = cluster.controller() % 3 + 1
+    leader, follower = sorted(set(cluster.ids()) - {other})
+    cluster.create_on("t", [leader, follower, other])
+    cluster.pause(other)
+    with cluster.connect(leader) as conn:
+        assert api.produce(conn, "t", batch([b"soon committed"]), acks=1).error == 0
+    with cluster.connect(follower) as conn:
+        def fetch(**fields):
+            return api.fetch(conn, [("t", 0, 0)], 11, **fields).partitions[0]
+        near = until(lambda: (p := fetch(rack="here")).high_watermark == 1 and p, what="its copy")
+        assert (near.error, near.records) == (0, b"")
+        assert fetch().error == NOT_LEADER
+    cluster.resume(other)
+
+
 def test_refused_connections_do_not_prove_that_no_other_leader_exists(cluster):
     """A firewall refuses them just as the machine of a dead node does."""
     cluster.create_on("t", [1, 2, 3])
