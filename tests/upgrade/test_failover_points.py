@@ -6,7 +6,7 @@ from millrace_cluster import until
 from releases import RELEASES, server
 
 PARTITIONS, START = range(3), 2
-START_FIELD = f"0a08{START:016x}"  # tag 10 of a partition, which the release does not know
+START_FIELD = f"0a08{START:016x}"  # tag 10 of a partition
 
 
 class MixedSite(moves.Side):
@@ -64,7 +64,7 @@ def test_a_failover_point_serves_both_versions(make_cluster, taker, keeper):
     until(lambda: b"readers".hex() in west.point(), 60, "a point")
     west.run("mirror", "pause", "east", "held")
     west.await_sentence("east", "while topic held is paused")
-    assert (START_FIELD in west.point()) == (taker == "new")
+    assert START_FIELD in west.point()
 
     if keeper != taker:
         other = west.hand_over(keeper)

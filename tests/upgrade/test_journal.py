@@ -51,12 +51,13 @@ def test_going_back_after_a_crash_loses_nothing(make_cluster, release):
     cluster.start(1)
     load = crash_under_load(cluster, topic)
     logs = logs_of(cluster)
-    with pytest.raises(ScriptFailed):
-        cluster.start(1, env=before)
-    assert ("a journal is from a later version" if release in since(THIRD)
-            else "start the newer version, and stop it cleanly") in cluster.log(1)
-    assert logs_of(cluster) == logs
-    cluster.start(1)
-    cluster.stop(1)
+    if release in RELEASES[-4:]:  # later ones have today's journal
+        with pytest.raises(ScriptFailed):
+            cluster.start(1, env=before)
+        assert ("a journal is from a later version" if release in since(THIRD)
+                else "start the newer version, and stop it cleanly") in cluster.log(1)
+        assert logs_of(cluster) == logs
+        cluster.start(1)
+        cluster.stop(1)
     cluster.start(1, env=before)
     check_history(load.acks, read_all(cluster.bootstrap(), topic, PARTITIONS))

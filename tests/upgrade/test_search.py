@@ -23,10 +23,10 @@ def tells_term(cluster):
 
 @pytest.mark.parametrize("release", RELEASES, ids=short)
 def test_only_a_controller_that_fences_stale_brokers_tells_its_term(make_cluster, release):
-    """The fourth release brought the demotions."""
+    """The fourth release brought the demotions, and the fifth the term."""
     cluster = make_cluster(0)
     cluster.run("up", 1, env={"MILLRACE": server(release)})
-    assert not tells_term(cluster)
+    assert tells_term(cluster) == (release in RELEASES[:-4])
     cluster.stop(1)
     cluster.start(1, env={"MILLRACE": BINARY})
     assert tells_term(cluster) == (release in RELEASES[:-3])

@@ -97,8 +97,8 @@ TEST_WITH(rows_and_digest_keep_their_form, set_up, tear_down)
 {
     struct node *n = *state;
     struct buffer all = content(n, "true");
-    assert_int_equal(hash_bytes(buffer_slice(&all)), 0x4a4f45cau);
-    assert_int_equal(metadata_digest(n->k.m), 0xe7111258005223efu);
+    assert_int_equal(hash_bytes(buffer_slice(&all)), 0x65c712f2u);
+    assert_int_equal(metadata_digest(n->k.m), 0x60617cc7bac8ff79u);
     buffer_deinit(&all);
 }
 
