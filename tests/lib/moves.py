@@ -15,7 +15,7 @@ from confluent_kafka.admin import (AclBinding, AclBindingFilter, AclOperation, A
 from backups import BINARY
 from certificates import Authority, to_pkcs12
 from guarded import AUTHORIZER
-from millrace_cluster import SLOWER, until
+from millrace_cluster import METRICS_PASSWORD, SLOWER, until
 from ports import port_block
 
 sys.path.append(str(pathlib.Path(__file__).parent / "kafka"))
@@ -221,6 +221,7 @@ class Target(Side):
     def __init__(self, make_cluster, folder, source):
         self.source, self.folder = source, folder
         super().__init__(make_cluster(3, **{**GUARDED, "mirror.config.dir": folder,
+                                            "metrics.password": METRICS_PASSWORD,
                                             "default.replication.factor": 3}))
 
     def give_login(self, name, user="mirror", password=PASSWORD):

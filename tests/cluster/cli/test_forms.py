@@ -117,6 +117,9 @@ USES = {
                                       "=wröng"),
     "kafka --bootstrap-server": (ADDRESSES, BOTH, "kafka-topics --list --bootstrap-server %",
                                  "orders"),
+    "kafka-cluster --bootstrap-controller": (
+        ADDRESSES, "<voter>,<voter>", "kafka-cluster cluster-id --bootstrap-controller %",
+        "Cluster ID"),
     "kafka --command-config": (*CLIENT, "kafka-topics --list --command-config %", "=wröng is"),
     "kafka-configs --add-config-file": (FILE, "retention.ms=wröng\nsegment.ms=60000\n",
                                         f"{CONFIGS} --alter --add-config-file %", "wröng"),
@@ -230,6 +233,7 @@ class World:
                     authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer")
         self.values = {"here": here.bootstrap(), "there": there.up(1).bootstrap(),
                        "secure": f"127.0.0.1:{there.port + 10}", "dir": str(folder),
+                       "voter": f"127.0.0.1:{there.port + 1000}",
                        "node": str(here.dir / "node-1" / "server.properties")}
         (folder / "login").write_text(self.fill(LOGIN))
         (folder / "first").write_text("first")
