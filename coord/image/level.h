@@ -201,6 +201,9 @@
 /* Without a min.insync.replicas, a partition with three replicas needs two in sync. */
 #define LEVEL_DERIVED_MINIMUM 7
 
+/* An undelete sets retention.from.ms. Older software refuses to change a topic that has it. */
+#define LEVEL_RETENTION_FROM 7
+
 int level_of(const struct image *img);
 
 /* Checks whether the cluster may change to this level (a number as text; null means LEVEL_FIRST).

@@ -1,7 +1,7 @@
 /*
- * A time that other nodes rely on, such as the end of a lease. Their clocks go on while this machine
- * sleeps, and its monotonic clock does not. So a deadline has passed as soon as the boot clock says
- * so, or the wall clock, which may be the only one to show the pause of a virtual machine.
+ * A time that other nodes rely on, such as the end of a lease. Their clocks go on while this
+ * machine sleeps, and its monotonic clock does not. So a deadline has passed as soon as the boot
+ * clock says so, or the wall clock, which may be the only one to show a virtual machine's pause.
  *
  * One thread sets a deadline, and any thread may read it. One of zeros has passed.
  */

@@ -11,9 +11,6 @@
 #include "proto/restore_marks.h"
 
 #define SUBMIT_MS 10000
-/* Below this level, a node may run that refuses every change of a topic with RETENTION_FROM_MS. */
-#define RETENTION_FROM_LEVEL 7
-
 static void refuse(struct request *req, enum error_code err, struct slice message) ON(NET)
 {
     struct alter_deleted_topic_response *out = req->out;
@@ -47,7 +44,7 @@ static void submit(struct request *req, struct buffer *command) ON(NET)
         buffer_deinit(command);
     else
         submissions_add(req, all, command, &out->error_code, &out->error_message);
-    if (!in->validate_only && !in->purges && level_of(req->image) >= RETENTION_FROM_LEVEL)
+    if (!in->validate_only && !in->purges && level_of(req->image) >= LEVEL_RETENTION_FROM)
         retention_begin_anew(req, all);
     submissions_end(req, all);
 }
