@@ -33,7 +33,7 @@ static int facts_ask(struct doctor *d, const struct metadata_response *m, struct
     struct slice keys[] = {SLICE("min.insync.replicas"), SLICE("max.message.bytes"),
                            SLICE(UNFINISHED_SETTING)};
     struct describe_configs_request in = {.resources_count = m->topics_count};
-    struct describe_configs_response out;
+    struct describe_configs_response out = {0};
     struct map by_name = {0}; /* Apache Kafka answers for forbidden topics last */
     in.resources = describe_configs_resource_array(&c->arena, m->topics_count);
     for (int32_t i = 0; i < m->topics_count; i++) {
