@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "proto/base/check.h"
+#include "proto/base/vec.h"
 
 #define AGE_NEW  1
 #define AGE_RIPE 3

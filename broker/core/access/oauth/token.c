@@ -6,6 +6,7 @@
 
 #include "proto/base/base64.h"
 #include "proto/base/json.h"
+#include "proto/base/vec.h"
 #include "proto/text/names.h"
 
 #define TIME_MAX_S 1e12

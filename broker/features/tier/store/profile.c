@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "proto/base/vec.h"
 #include "proto/text/text_file.h"
 
 const char *profile_variable(const char *name)
