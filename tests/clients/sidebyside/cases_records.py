@@ -87,7 +87,7 @@ def fetch(side, version):
     def follower_is_level():
         """A follower learns the high watermark one fetch after the producer does."""
         part = get(0, node=2)["responses"][0]["partitions"][0]
-        return part["error_code"] != 0 or part["high_watermark"] == 2
+        return version < 11 or part["last_stable_offset"] == 2
 
     yield get(0)
     yield get(1)

@@ -27,7 +27,7 @@ def run_block(cluster, page, heading, swap=None):
 @pytest.fixture(name="shop", scope="module")
 def _shop(shared_nodes):
     """The topic and the group that the examples name."""
-    run_block(shared_nodes, "guarantees.md", "Guarantees")
+    shared_nodes.create_topic("orders")
     manual.run("echo hello | millrace produce orders; millrace consume orders -g billing "
                f"-o beginning -c 1 -b {shared_nodes.address(1)}", shared_nodes, 1)
     return shared_nodes

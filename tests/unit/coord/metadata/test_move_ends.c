@@ -87,7 +87,8 @@ TEST(a_new_replica_is_not_eligible_beside_fewer_old_ones_than_min_insync_replica
         assert_int_equal(kit_isr(&k, "t", IDS(1, 2), 2), ERR_NONE);
         assert_int_equal(KIT_FENCE(&k, 2), ERR_NONE);
         assert_int_equal(partition(&k)->elr_count, level < LEVEL_RESTING_MINIMUM);
-        struct command_config_op op = {SLICE(LEVEL_FEATURE), CONFIG_SET, SLICE("6")};
+        char now[] = {'0' + LEVEL_NOW, '\0'};
+        struct command_config_op op = {SLICE(LEVEL_FEATURE), CONFIG_SET, slice_from_text(now)};
         struct alter_resource c = {
             .kind = RESOURCE_FEATURE, .name = FEATURES_RESOURCE, .ops = &op, .ops_count = 1};
         assert_int_equal(KIT_RUN(&k, alter_resource, &c), ERR_NONE);
