@@ -17,7 +17,7 @@ from millrace_cluster import SLOWER, ScriptFailed, until
 from queue_member import ACCEPT, Queue
 from raw import api, wire
 from raw.wire import Reader, Writer
-from releases import RELEASES, SECOND, server, short
+from releases import RELEASES, SECOND, THIRD, server, short
 from same_metadata import assert_same_metadata
 
 LEVEL = "millrace.version"
@@ -149,8 +149,9 @@ def old_cluster(make_cluster, before):
     return cluster
 
 
-# The level of the second release lies between two that are always tested.
-@pytest.mark.parametrize("before", [release for release in RELEASES if release != SECOND
+# The levels of the second and third release lie between two that are always tested.
+@pytest.mark.parametrize("before", [release for release in RELEASES
+                                    if release not in (SECOND, THIRD)
                                     or "MILLRACE_ROUNDS" in os.environ], ids=short, indirect=True)
 def test_c70_an_upgrade_node_by_node_and_back_loses_nothing(old_cluster, before):
     cluster = old_cluster
