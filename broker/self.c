@@ -25,21 +25,20 @@ void self_deinit(struct self *s)
 
 bool self_has_lease(const struct self *s)
 {
-    return !atomic_load(&s->fenced) && deadline_late_ms(&s->lease) < 0;
+    return !atomic_load(&s->fenced) && !deadline_has_passed(&s->lease);
 }
 
 bool self_lease_may_return(const struct self *s, int64_t session_ms)
 {
-    int64_t late_ms = deadline_late_ms(&s->lease);
     return !atomic_load(&s->fenced) && !atomic_load(&s->resigned) && !atomic_load(&s->stopping) &&
-           late_ms >= 0 && late_ms < session_ms;
+           deadline_has_passed(&s->lease) && deadline_late_ms(&s->lease) < session_ms;
 }
 
 enum read_right self_reading(const struct self *s)
 {
     if (atomic_load(&s->fenced))
         return READING_NOTHING;
-    if (deadline_late_ms(&s->lease) < 0)
+    if (!deadline_has_passed(&s->lease))
         return READING_ALL;
     return clock_monotonic_ms() < atomic_load(&s->alone_end_ms) ? READING_RECORDS : READING_NOTHING;
 }

@@ -305,7 +305,7 @@ static void on_inbox(uv_poll_t *handle, int status, int events)
 
 bool quorum_leads_surely(const struct quorum *q)
 {
-    return deadline_late_ms(&q->awake) < 0 && pulse_is_sure(&q->pulse, clock_monotonic_ms());
+    return !deadline_has_passed(&q->awake) && pulse_is_sure(&q->pulse, clock_monotonic_ms());
 }
 
 struct leader_gone {

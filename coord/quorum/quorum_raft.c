@@ -619,7 +619,7 @@ void raft_side_turn(struct quorum *q)
     if (q->lead_term != 0)
         pulse_turn(&q->pulse,
                    (int64_t)q->raft.election_timer_start + q->options.election_timeout_ms,
-                   deadline_late_ms(&q->awake) < 0 ? now_ms : INT64_MAX);
+                   deadline_has_passed(&q->awake) ? INT64_MAX : now_ms);
     deadline_set(&q->awake, q->options.election_timeout_ms);
     if (q->hurried_until_ms != 0 && now_ms >= q->hurried_until_ms)
         raft_side_calm(q);

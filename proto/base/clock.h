@@ -1,7 +1,7 @@
 /*
  * The clocks. Timers, sessions and lags use the monotonic clock. Only record timestamps,
- * retention and texts for people use the wall clock. Pure modules do not call these functions, but
- * take now_ms as an argument.
+ * retention, texts for people and deadline.h use the wall clock. Pure modules do not call these
+ * functions, but take now_ms as an argument.
  */
 #pragma once
 

@@ -1,7 +1,6 @@
 /* See deadline.h. */
 #include "proto/base/deadline.h"
 
-#include "proto/base/check.h"
 #include "proto/base/clock.h"
 
 void deadline_set(struct deadline *d, int64_t from_now_ms)
@@ -16,7 +15,12 @@ void deadline_set_after(struct deadline *d, const struct deadline *earlier, int6
     d->wall_ms = earlier->wall_ms + later_ms;
 }
 
+bool deadline_has_passed(const struct deadline *d)
+{
+    return deadline_late_ms(d) >= 0 || clock_wall_ms() >= d->wall_ms;
+}
+
 int64_t deadline_late_ms(const struct deadline *d)
 {
-    return MAX(clock_boot_ms() - d->boot_ms, clock_wall_ms() - d->wall_ms);
+    return clock_boot_ms() - d->boot_ms;
 }

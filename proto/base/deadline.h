@@ -7,6 +7,7 @@
  */
 #pragma once
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct deadline {
@@ -15,5 +16,6 @@ struct deadline {
 
 void deadline_set(struct deadline *d, int64_t from_now_ms);
 void deadline_set_after(struct deadline *d, const struct deadline *earlier, int64_t later_ms);
-/* How long ago it has passed; negative before. */
+bool deadline_has_passed(const struct deadline *d);
+/* How long ago it has passed; negative before. The wall clock has no say: it may have been set. */
 int64_t deadline_late_ms(const struct deadline *d);

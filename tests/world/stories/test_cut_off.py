@@ -110,6 +110,14 @@ def test_a_broker_that_gets_no_metadata_trusts_no_old_users_either(secured):
     until(lambda: registries["another"].call("GET", "/subjects")[0] == 200, 120)
 
 
+def test_a_clock_that_is_set_ahead_ends_no_connection(secured):
+    for node in secured.ids():
+        with log_in(secured, node, "bob") as conn:
+            secured.set_clock(node, 3600)
+            assert conn.call(1, 4, api.fetch_body([("t", 0, 0)], 4)).data
+            secured.set_clock(node, 0)
+
+
 def test_an_open_cluster_goes_on_reading(cluster):
     cluster.create_on("t", [1, 2, 3])
     cluster.write("t", [b"secret"])
