@@ -697,6 +697,9 @@ static int later_fields(enum command_kind kind, void *command, struct later out[
     case COMMAND_REPLICA_FAILED:
         out[0] = (struct later){0, &((struct replica_failed *)command)->returned};
         return 1;
+    case COMMAND_UNDELETE_TOPIC:
+        out[0] = (struct later){0, &((struct undelete_topic *)command)->retention_from_ms};
+        return 1;
     case COMMAND_PUT_SCHEMA:
         out[0] = (struct later){0, &((struct put_schema *)command)->time_ms};
         return later_settings(&((struct put_schema *)command)->subject.settings, 1, out);

@@ -194,6 +194,7 @@ struct undelete_topic {
     int64_t deleted_index;
     struct slice name;
     struct delete_and_keep replaced; /* the topic that has this name now; a zero id: none */
+    int64_t retention_from_ms;       /* tagged; if not 0, the topic's RETENTION_FROM_MS */
 };
 
 struct create_partitions {

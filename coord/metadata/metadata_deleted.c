@@ -6,6 +6,7 @@
 #include "coord/metadata/metadata_internal.h"
 #include "coord/metadata/txn.h"
 #include "proto/base/order.h"
+#include "proto/restore_marks.h"
 
 #define NOT_KEPT "The topic was purged or undeleted meanwhile"
 
@@ -162,9 +163,12 @@ static void mirror_settle(const struct image *img, struct image_topic *topic, bo
         p->held_offset = -1;
 }
 
-static void topic_put(struct apply *a, const struct image_topic *kept)
+static void topic_put(struct apply *a, const struct image_topic *kept, int64_t retention_from_ms)
 {
     struct image_topic *topic = image_topic_copy(kept);
+    if (retention_from_ms != 0) /* the records may have passed their retention meanwhile */
+        configs_put(&topic->configs, &topic->configs_count, SLICE(RETENTION_FROM_MS),
+                    arena_printf(a->arena, "%lld", (long long)retention_from_ms));
     apply_changed(a, (struct change){.kind = CHANGE_TOPIC, .topic_id = topic->id});
     for (int32_t i = 0; i < topic->partitions_count; i++) {
         struct image_partition *p = &topic->partitions[i];
@@ -194,7 +198,7 @@ enum error_code apply_undelete_topic(struct apply *a, const struct undelete_topi
     kept->name = c->name;
     if (kept->mirror != NULL)
         mirror_settle(a->m->img, kept, renamed);
-    topic_put(a, kept);
+    topic_put(a, kept, c->retention_from_ms);
     apply_changed(a,
                   (struct change){.kind = CHANGE_OFFSETS_KEPT, .topic_id = id, .topic = c->name});
     shares_copy(a, id, TABLE_deleted_shares, TABLE_share_partitions);

@@ -8,9 +8,9 @@
 #include "broker/node.h"
 #include "coord/image/level.h"
 #include "coord/metadata/metadata.h"
-#include "proto/restore_marks.h"
 
 #define SUBMIT_MS 10000
+
 static void refuse(struct request *req, enum error_code err, struct slice message) ON(NET)
 {
     struct alter_deleted_topic_response *out = req->out;
@@ -24,17 +24,6 @@ static struct slice next_name(const struct alter_deleted_topic_request *in)
     return in->new_name.size > 0 ? in->new_name : in->topic;
 }
 
-/* The records may have passed their retention while the topic was deleted. This command is applied
- * before the topic has a leader, which needs an election. */
-static void retention_begin_anew(struct request *req, struct submissions *all) ON(NET)
-{
-    struct command_config_op op = {
-        SLICE(RETENTION_FROM_MS), CONFIG_SET,
-        arena_printf(&req->arena, "%lld", (long long)self_wall_ms(&req->node->self))};
-    struct alter_configs c = {.topic = next_name(req->in), .ops = &op, .ops_count = 1};
-    submissions_add(req, all, COMMAND(alter_configs, &c), NULL, NULL);
-}
-
 static void submit(struct request *req, struct buffer *command) ON(NET)
 {
     const struct alter_deleted_topic_request *in = req->in;
@@ -44,8 +33,6 @@ static void submit(struct request *req, struct buffer *command) ON(NET)
         buffer_deinit(command);
     else
         submissions_add(req, all, command, &out->error_code, &out->error_message);
-    if (!in->validate_only && !in->purges && level_of(req->image) >= LEVEL_RETENTION_FROM)
-        retention_begin_anew(req, all);
     submissions_end(req, all);
 }
 
@@ -103,6 +90,8 @@ static void undelete(struct request *req, const struct deleted_topic *row) ON(NE
     char reason[200] = "";
     *c = (struct undelete_topic){
         .topic_id = row->id, .deleted_index = row->deleted_index, .name = next_name(req->in)};
+    if (level_of(req->image) >= LEVEL_RETENTION_FROM)
+        c->retention_from_ms = self_wall_ms(&req->node->self);
     topic->row = row;
     enum error_code err = check_undelete(req, c, reason);
     struct slice message = slice_from_text(reason);

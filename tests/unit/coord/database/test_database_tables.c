@@ -4,6 +4,7 @@
 #include "coord/image/image_deleted.h"
 #include "coord/image/image_mirrors.h"
 #include "coord/image/image_tier.h"
+#include "coord/image/topic_config.h"
 #include "stored_kit.h"
 
 #define OK(...) assert_int_equal(RUN(n, __VA_ARGS__), ERR_NONE)
@@ -264,4 +265,20 @@ TEST_WITH(a_move_back_is_undeleted_as_one, set_up, tear_down)
     OK(undelete_topic, .topic_id = id, .deleted_index = index, .name = SLICE("t"));
     assert_int_not_equal(kit_partition(&n->k, "t", 0)->removing_count, 0);
     assert_true(kit_partition(&n->k, "t", 0)->move_canceled);
+}
+
+TEST_WITH(only_an_undelete_that_succeeds_begins_retention_anew, set_up, tear_down)
+{
+    struct node *n = *state;
+    begin_move_back(n);
+    struct undelete_topic c = {.topic_id = image_find_topic(kit_image(&n->k), SLICE("t"))->id};
+    OK(delete_and_keep, c.topic_id, 1, 2);
+    c.deleted_index = image_find_deleted(kit_image(&n->k), c.topic_id)->deleted_index;
+    OK(undelete_topic, c.topic_id, c.deleted_index, SLICE("t"), .retention_from_ms = 7);
+    assert_int_equal(
+        RUN(n, undelete_topic, c.topic_id, c.deleted_index, SLICE("t"), .retention_from_ms = 8),
+        ERR_UNKNOWN_TOPIC_ID);
+    const struct image *img = kit_image(&n->k);
+    const struct image_topic *topic = image_find_topic(img, SLICE("t"));
+    assert_int_equal(topic_config_number(img, topic, "retention.from.ms", NULL), 7);
 }
