@@ -46,9 +46,7 @@ static void partition_check(struct restart *r, const struct image_topic *topic, 
                             int setting)
 {
     const struct image_partition *p = &topic->partitions[index];
-    int min_isr = setting != MIN_ISR_UNSET
-                      ? setting
-                      : min_isr_of(r->img, setting, p->replicas_count, p->adding_count);
+    int min_isr = min_isr_wanted(r->img, setting, p);
     if (!ids_contain(p->isr, p->isr_count, r->node_id) ||
         ids_contain(p->offline, p->offline_count, r->node_id))
         return; /* no write depends on it */

@@ -135,8 +135,8 @@ int demotion_rank(const struct image *img, struct uuid topic_id, int32_t index, 
     if (!d->fails_over)
         return 2 * d->kind;
     const struct image_topic *topic = image_find_topic_by_id(img, topic_id);
-    bool commits_alone = topic_config_number(img, topic, "min.insync.replicas", NULL) == 1;
-    return 2 * d->kind + (commits_alone ? 1 : DEMOTION_KINDS);
+    int wanted = min_isr_wanted(img, min_isr_setting(img, topic), &topic->partitions[index]);
+    return 2 * d->kind + (wanted == 1 ? 1 : DEMOTION_KINDS);
 }
 
 bool demotion_is_abrupt(const struct image *img, const struct image_demotion *d)

@@ -19,3 +19,9 @@ int min_isr_of(const struct image *img, int64_t setting, int replicas_count, int
         setting = level >= LEVEL_DERIVED_MINIMUM && counted >= 3 ? 2 : 1;
     return (int)MIN(setting, (int64_t)counted);
 }
+
+int min_isr_wanted(const struct image *img, int setting, const struct image_partition *p)
+{
+    return setting != MIN_ISR_UNSET ? setting
+                                    : min_isr_of(img, setting, p->replicas_count, p->adding_count);
+}

@@ -16,5 +16,7 @@
 
 /* The min.insync.replicas of the topic or else of the cluster, or MIN_ISR_UNSET. */
 int min_isr_setting(const struct image *img, const struct image_topic *topic);
+/* `setting`, or the partition's default. Unlike min_isr_of(), it may exceed the replicas. */
+int min_isr_wanted(const struct image *img, int setting, const struct image_partition *p);
 /* `setting` may be MIN_ISR_UNSET. `replicas_count` includes the replicas that are being added. */
 int min_isr_of(const struct image *img, int64_t setting, int replicas_count, int adding_count);

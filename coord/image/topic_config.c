@@ -1,14 +1,13 @@
 /* Topic settings: checking values, and finding the value in force. */
 #include "coord/image/topic_config.h"
 
-#include "coord/image/min_isr.h"
-
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "coord/image/image_internal.h"
 #include "coord/image/image_resources.h"
+#include "coord/image/min_isr.h"
 
 const struct topic_config *topic_config_find(struct slice name)
 {
@@ -270,9 +269,7 @@ static struct slice default_of(const struct image *img, const struct image_topic
 {
     if (topic == NULL || topic->partitions_count == 0 || strcmp(config->name, TOPIC_MIN_ISR) != 0)
         return slice_from_text(config->default_value);
-    const struct image_partition *p = &topic->partitions[0];
-    int needed = min_isr_of(img, MIN_ISR_UNSET, p->replicas_count, p->adding_count);
-    return needed > 1 ? SLICE("2") : SLICE("1");
+    return min_isr_wanted(img, MIN_ISR_UNSET, &topic->partitions[0]) > 1 ? SLICE("2") : SLICE("1");
 }
 
 int topic_config_layers(const struct image *img, const struct image_topic *topic,

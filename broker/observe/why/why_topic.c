@@ -70,8 +70,7 @@ static bool move_goes_on(const struct image *img, const struct image_topic *topi
             replica_standing(img, topic->id, index, p, id) < DEMOTION_STUCK)
             working |= 1u << i;
     }
-    int min_isr = (int)topic_config_number(img, topic, "min.insync.replicas", NULL);
-    return p->leader >= 0 && move_may_end(img, p, min_isr, working);
+    return p->leader >= 0 && move_may_end(img, p, min_isr_setting(img, topic), working);
 }
 
 void why_move(struct why *w, const struct image_topic *topic, int32_t index)
