@@ -2,6 +2,7 @@
 #include "cli/kafka_tools/print.h"
 #include "cli/kafka_tools/tool.h"
 #include "proto/base/clock.h"
+#include "proto/base/order.h"
 
 #define AGAIN_MS 200
 
@@ -14,11 +15,7 @@ static int cluster_id(struct tool_call *t)
     return STATUS_DONE;
 }
 
-static int by_node_id(const void *a, const void *b)
-{
-    const struct describe_quorum_node *x = a, *y = b;
-    return (x->node_id > y->node_id) - (x->node_id < y->node_id);
-}
+ORDER_BY(by_node_id, struct describe_quorum_node, node_id)
 
 /* Health checks ask this before any broker runs. It waits until the quorum has a leader. */
 static int voters_ask(struct tool_call *t, struct describe_quorum_response *out)

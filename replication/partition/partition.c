@@ -548,7 +548,7 @@ static bool is_sealing(const struct partition *p)
 static enum error_code list_latest(const struct partition *p, enum partition_read_upto upto,
                                    int64_t *offset)
 {
-    if (upto != READ_TO_LOG_END && (!knows_committed_end(p) || is_sealing(p)))
+    if (!knows_committed_end(p) || is_sealing(p))
         return ERR_OFFSET_NOT_AVAILABLE;
     *offset = read_end(p, upto);
     return ERR_NONE;
@@ -560,7 +560,7 @@ static enum error_code list_by_time(struct partition *p, int64_t timestamp,
 {
     enum error_code err = log_find_timestamp(p->log, timestamp, read_end(p, upto), offset,
                                              record_timestamp, leader_epoch);
-    if (err == ERR_NONE && *offset < 0 && upto != READ_TO_LOG_END && !knows_committed_end(p))
+    if (err == ERR_NONE && *offset < 0 && !knows_committed_end(p))
         return ERR_OFFSET_NOT_AVAILABLE; /* it may be committed, which is not known yet */
     return err;
 }

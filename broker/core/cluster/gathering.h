@@ -14,12 +14,13 @@
 #include "broker/self.h"
 #include "coord/image/image.h"
 
-/* Brokers that start together are rarely further apart. A broker that never comes costs the clients
- * this time. */
 struct quorum_status;
 
+/* Brokers that start together are rarely further apart. A broker that never comes costs the clients
+ * this time. */
+#define GATHERING_MS 3000
+
 #define GATHERING_HOLD_MS 4000 /* see gathering_holds_clients() */
-#define GATHERING_MS      3000
 
 /* So long after its start, a node does not refuse a topic for lack of expected brokers. Together
  * with GATHERING_MS it is below the 30 s after which clients give a request up. */

@@ -69,7 +69,7 @@ REPLICAS_TEST(nothing_is_read_from_an_offline_replica)
     int32_t better;
     assert_false(replica_view(r).online);
     assert_int_equal(read_near(r, NULL, 0, &size, &better), ERR_KAFKA_STORAGE_ERROR);
-    assert_int_equal(replica_list_offset(r, -1, -1, READ_TO_LOG_END, &offset),
+    assert_int_equal(replica_list_offset(r, -1, -1, READ_TO_HIGH_WATERMARK, &offset),
                      ERR_KAFKA_STORAGE_ERROR);
     assert_int_equal(offset.offset, -1);
     assert_false(replica_fetch_position(r, 2, &position));
