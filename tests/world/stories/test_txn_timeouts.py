@@ -5,6 +5,7 @@ import pytest
 
 import txn
 from millrace_cluster import until
+from raw import api
 
 TIMEOUT_S, RESTART_S = 10, 4
 YEAR_S = 365 * 86400
@@ -47,6 +48,8 @@ def test_coordinator_that_restarts_often_does_not_keep_a_transaction_open(cluste
 def test_broker_that_was_paused_does_not_take_the_next_transaction_for_the_one_it_saw(
         cluster, node, ahead_s):
     cluster.set_clock(node, ahead_s)
+    with cluster.connect(node) as conn:  # a step ahead ends its lease, until the next heartbeat
+        until(lambda: api.init_producer_id(conn, 4, NAME, 1000).error == 0, 1, "the lease")
     with txn.Raw(cluster, NAME, TIMEOUT_S * 1000) as producer:
         def succeed(request):
             until(lambda: producer.move() or request() == 0, what="an answer without an error")
