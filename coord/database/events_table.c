@@ -18,8 +18,9 @@
     "details, reason, principal, address, partitions"
 enum { AT_TIME = 1, AT_NODE, AT_BROKER, AT_COUNT, AT_COPY_OF, AT_SIZE, AT_TEXTS };
 
+/* Only checkpoints are synced. So a power cut takes the newest events, but not the whole file. */
 static const char SCHEMA[] =
-    "PRAGMA synchronous = OFF; PRAGMA journal_mode = WAL; PRAGMA cache_size = -128;"
+    "PRAGMA synchronous = NORMAL; PRAGMA journal_mode = WAL; PRAGMA cache_size = -128;"
     "PRAGMA wal_autocheckpoint = 64; PRAGMA journal_size_limit = 262144;"
     "PRAGMA temp_store = MEMORY;"
     "CREATE TABLE IF NOT EXISTS events (id INTEGER PRIMARY KEY AUTOINCREMENT, time_ms INTEGER,"

@@ -1,5 +1,5 @@
 /*
- * events.db: what one node has seen happen. It is not replicated and never synced, and a file that
+ * events.db: what one node has seen happen. It is not replicated and seldom synced, and a file that
  * cannot be read is begun anew. One thread at a time uses it.
  *
  * The table is bounded by rows and by bytes. When it is full, the kind that takes the most room
