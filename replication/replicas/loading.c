@@ -486,7 +486,8 @@ static void add_missing(struct loading *l, int log_dir, struct slice key, int64_
     map_put(&l->table, MAP_KEY(replica), e);
     dir->replicas_count++;
     l->offline++;
-    LOG_WARN("a partition that was on disk is not there",
+    /* It may have been removed since the checkpoint. If it is still wanted, its role fails. */
+    LOG_INFO("a partition that was on disk is not there",
              "dir=%s partition=" SLICE_FMT "-%d recovery_point=%" PRId64
              " next=\"the replica stays offline and its folder is kept\"",
              dir->path, SLICE_ARG(topic), index, recovery_point);
