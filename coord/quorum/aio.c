@@ -21,6 +21,7 @@
 
 #include "proto/base/check.h"
 #include "proto/base/logging.h"
+#include "proto/base/mutant.h"
 
 /* A context of the kernel is the address of a page. A substitute is the address of its one event,
  * plus this bit. libraft has one write at a time in a context. */
@@ -68,7 +69,7 @@ static int64_t write_and_sync(const struct iocb *request)
     const struct iovec *pieces = (const struct iovec *)(uintptr_t)request->aio_buf;
     ssize_t written =
         TEMP_FAILURE_RETRY(pwritev(fd, pieces, (int)request->aio_nbytes, request->aio_offset));
-    return written < 0 || TEMP_FAILURE_RETRY(fdatasync(fd)) != 0 ? -errno : written;
+    return written < 0 || TEMP_FAILURE_RETRY(SYNC(RAFT_LOG, fdatasync(fd))) != 0 ? -errno : written;
 }
 
 int __wrap_io_submit(aio_context_t context, long count, struct iocb **requests)

@@ -30,6 +30,7 @@
 #include "coord/quorum/quorum_segments.h"
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/mutant.h"
 #include "proto/base/text_checksum.h"
 
 #define NOTE          "log.end"
@@ -167,7 +168,7 @@ static int overwrite(FILE *file, const char *text, size_t size, bool sync)
     rewind(file);
     if (fwrite(text, size, 1, file) != 1 || fflush(file) != 0)
         return -errno;
-    return sync ? file_sync(file) : 0;
+    return sync ? SYNC(RAFT_NOTE, file_sync(file)) : 0;
 }
 
 static int promises_store(struct quorum_log *log, const char *path, bool sync)
@@ -217,7 +218,7 @@ FILE *check_cuts_open(const char *dir)
         err = check_cuts_write(&empty, true);
     }
     if (err == 0)
-        err = folder_sync(dir);
+        err = SYNC(RAFT_NOTE_NAME, folder_sync(dir));
     if (err == 0)
         return empty.notes;
     LOG_ERROR("cannot write beside the raft log", "path=%s error=\"%s\"", path, strerror(-err));

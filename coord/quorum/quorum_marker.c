@@ -12,6 +12,7 @@
 
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/logging.h"
+#include "proto/base/mutant.h"
 #include "proto/base/text_checksum.h"
 
 #define MARKER       "quorum.properties"
@@ -110,11 +111,11 @@ static int write_file(const char *dir, const struct quorum_marker *m)
     text_checksum_make((const char *)text.data, checksum);
     fprintf(file, "%s%s", checksum, (const char *)text.data);
     buffer_deinit(&text);
-    bool ok = file_sync(file) == 0;
+    bool ok = SYNC(QUORUM_MARKER, file_sync(file)) == 0;
     ok = fclose(file) == 0 && ok;
     if (!ok || rename(temporary, path) != 0)
         return -errno;
-    return folder_sync(dir);
+    return SYNC(QUORUM_MARKER_NAME, folder_sync(dir));
 }
 
 void marker_write(const char *dir, const struct quorum_marker *marker)
@@ -163,10 +164,11 @@ int file_replace(const char *temporary, const char *path)
     char dir[4096];
     snprintf(dir, sizeof(dir), "%s", path);
     int fd = open(temporary, O_RDONLY | O_CLOEXEC);
-    int err = fd >= 0 && fsync(fd) == 0 && rename(temporary, path) == 0 ? 0 : -errno;
+    int err =
+        fd >= 0 && SYNC(QUORUM_FILE, fsync(fd)) == 0 && rename(temporary, path) == 0 ? 0 : -errno;
     if (fd >= 0)
         close(fd);
-    return err != 0 ? err : folder_sync(dirname(dir));
+    return err != 0 ? err : SYNC(QUORUM_FILE_NAME, folder_sync(dirname(dir)));
 }
 
 /* Deletes a folder that has only files in it. */

@@ -19,6 +19,7 @@
 
 #include "coord/quorum/quorum_internal.h"
 #include "proto/base/logging.h"
+#include "proto/base/mutant.h"
 #include "proto/base/order.h"
 
 #define CHECKSUMS   8
@@ -245,7 +246,7 @@ int segments_check_cut(const char *dir, uint64_t index)
 
 static int file_remove(const char *dir, const char *path)
 {
-    int err = unlink(path) == 0 ? folder_sync(dir) : -errno;
+    int err = unlink(path) == 0 ? SYNC(RAFT_FILE_REMOVED, folder_sync(dir)) : -errno;
     LOG_WARN("removing a file of the raft log that a snapshot has replaced",
              "file=%s result=\"%s\"", path, err == 0 ? "removed" : strerror(-err));
     return err;

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "proto/base/check.h"
+#include "proto/base/mutant.h"
 
 static atomic_int snapshot_error;
 
@@ -57,7 +58,7 @@ static int write_and_sync(int fd, const struct raft_buffer *bufs, unsigned count
             at += (size_t)written;
         }
     }
-    return TEMP_FAILURE_RETRY(fsync(fd)) != 0 ? -errno : 0;
+    return TEMP_FAILURE_RETRY(SYNC(RAFT_SNAPSHOT, fsync(fd))) != 0 ? -errno : 0;
 }
 
 /* The .meta file comes in two buffers, and the state in one. */

@@ -2,14 +2,22 @@
  * Hooks for the simulation's self-test. tests/sim compiles replication/ and coord/ with
  * MILLRACE_MUTANTS and breaks one rule at a time, to prove that the simulation would notice.
  * Everywhere else, MUTANT() is always false.
+ *
+ * SYNC() surrounds each call that syncs a file or a folder, and is a mutant that leaves the call
+ * out. tests/syncs/places.toml says for each place which test notices that.
  */
 #pragma once
+
+#include <stdbool.h>
 
 #if defined(MILLRACE_MUTANTS)
 extern int mutant_active; /* an enum mutant; 0: none */
 #define MUTANT(n) (mutant_active == (n))
+bool sync_is_left_out(const char *place);
+#define SYNC(place, call) (sync_is_left_out(#place) ? 0 : (call))
 #else
-#define MUTANT(n) 0
+#define MUTANT(n)         0
+#define SYNC(place, call) (call)
 #endif
 
 enum mutant {

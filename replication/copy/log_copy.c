@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #include "proto/base/crc32c.h"
+#include "proto/base/mutant.h"
 #include "replication/copy/checksums.h"
 #include "replication/copy/journal_ends.h"
 #include "replication/log/cleanup/compact.h"
@@ -226,7 +227,7 @@ static int copy_to_file(struct copying *k, const struct held *seg, bool *whole, 
     err = copy_batches(k, seg, target, whole, crc);
     (void)futimens(target.fd, times);
     if (err == 0)
-        err = of_target(fs->sync(fs->arg, target), k->out);
+        err = of_target(SYNC(COPIED_SEGMENT, fs->sync(fs->arg, target)), k->out);
     fs->uncache(fs->arg, target, 0, seg->status.st_size);
     fs->close(fs->arg, target);
     return err;
@@ -429,7 +430,7 @@ static int copying_end(struct copying *k, int err)
     if (c->to == NULL)
         return err;
     if (err == 0)
-        err = of_target(c->fs->sync_dir(c->fs->arg, c->to), k->out);
+        err = of_target(SYNC(COPIED_NAMES, c->fs->sync_dir(c->fs->arg, c->to)), k->out);
     int left = err != 0 ? of_target(partition_folder_remove(c->fs, c->to), k->out) : 0;
     return left != 0 ? left : err;
 }
@@ -459,7 +460,7 @@ int log_copy_beginning(const struct log_copy *c, int64_t bytes, bool with_start,
         return err;
     snprintf(path, sizeof(path), "%s/" LOG_METADATA_FILE, c->to);
     err = partition_metadata_put(c->fs, c->to, c->topic_id, 0);
-    err = of_target(err == 0 ? fs_sync_path(c->fs, path) : err, out);
+    err = of_target(err == 0 ? SYNC(COPIED_ID, fs_sync_path(c->fs, path)) : err, out);
     if (err == 0 && with_start)
         err = copy_text(&k, LOG_START_FILE);
     if (err == 0 && bytes > 0)
@@ -482,11 +483,12 @@ int log_copy_shorten(const struct fs *fs, const char *dir, int64_t bytes)
         if (bytes < 0)
             err = fs->remove(fs->arg, path);
         else if (bytes < status.st_size)
-            err = truncate(path, bytes) == 0 ? fs_sync_path(fs, path) : -errno;
+            err = truncate(path, bytes) == 0 ? SYNC(SHORTENED_SEGMENT, fs_sync_path(fs, path))
+                                             : -errno;
         bytes -= status.st_size;
     }
     listing_close(fs, &l);
-    return err == 0 ? fs->sync_dir(fs->arg, dir) : err;
+    return err == 0 ? SYNC(SHORTENED_NAMES, fs->sync_dir(fs->arg, dir)) : err;
 }
 
 int log_copy_first_offset(const struct fs *fs, const char *dir, int64_t *offset)
@@ -512,7 +514,7 @@ int log_copy_begin_at(const struct fs *fs, const char *dir, int64_t offset)
             err = fs->remove(fs->arg, path);
     }
     listing_close(fs, &l);
-    return err == 0 ? fs->sync_dir(fs->arg, dir) : err;
+    return err == 0 ? SYNC(COPY_BEGINS_LATER, fs->sync_dir(fs->arg, dir)) : err;
 }
 
 int log_copy_set_start(const struct fs *fs, const char *dir, int64_t offset)

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "proto/base/clock.h"
+#include "proto/base/mutant.h"
 #include "replication/disk/disk.h"
 
 /* Nobody waits longer for one piece. The scrubber and the mover serve other disks as well, and a
@@ -165,7 +166,7 @@ static void await_freed(struct disk *d, int64_t bytes)
     p->unsynced_bytes = due ? 0 : p->unsynced_bytes;
     mutex_unlock(&p->lock);
     if (due)
-        (void)d->fs.sync_dir(d, d->path);
+        (void)SYNC(FREED_PIECES, d->fs.sync_dir(d, d->path));
 }
 
 /* Frees `bytes` by cutting the file to `size`. With 0 it closes the file. Returns false if the file
@@ -200,7 +201,7 @@ static int sync_removal(struct disk *d, char *path)
     int err = -ENOENT;
     for (char *slash; err == -ENOENT && (slash = strrchr(path, '/')) != NULL && slash > path;) {
         *slash = '\0';
-        err = d->fs.sync_dir(d, path);
+        err = SYNC(REMOVAL_BEFORE_PIECES, d->fs.sync_dir(d, path));
     }
     return err;
 }

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "proto/base/clock.h"
+#include "proto/base/mutant.h"
 #include "replication/journal/costs.h"
 #include "replication/log/segments/owed.h"
 
@@ -28,7 +29,7 @@ static bool settle_next(struct drain *d, int64_t *sync_us)
     if (!hurries && !atomic_load(&d->awaited))
         usleep((useconds_t)costs_drain_pause_us(*sync_us, d->segments.count));
     int64_t began_us = clock_monotonic_us();
-    d->segments.items[i].err = owed_settle(d->segments.items[i].seg);
+    d->segments.items[i].err = SYNC(DRAIN, owed_settle(d->segments.items[i].seg));
     *sync_us = clock_monotonic_us() - began_us;
     if (atomic_fetch_add(&d->done, 1) + 1 == d->segments.count && d->waiting != NULL)
         rest_cut(d->waiting);

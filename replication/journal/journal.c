@@ -103,7 +103,7 @@ static int header_store(const struct fs *fs, struct fs_file file, const struct j
     uint8_t bytes[JOURNAL_HEADER_SIZE];
     journal_header_encode(h, bytes);
     int err = fs_write_at(fs, file, bytes, sizeof(bytes), 0);
-    return err == 0 ? fs->sync(fs->arg, file) : err;
+    return err == 0 ? SYNC(JOURNAL_HEADER, fs->sync(fs->arg, file)) : err;
 }
 
 /* The header is too short for a direct write. */
@@ -128,7 +128,7 @@ static int grow(struct journal *j, int64_t end)
     int err = fs->truncate(fs->arg, j->file, h.file_size);
     if (err != 0)
         return err;
-    err = fs->sync(fs->arg, j->file);
+    err = SYNC(JOURNAL_SIZE, fs->sync(fs->arg, j->file));
     return fs_error_final(err == 0 ? header_change(j, h) : err);
 }
 
@@ -169,7 +169,7 @@ int journal_open(const struct journal_place *place, int64_t bytes_max,
     if (err == 0)
         err = grow(j, 0); /* or the first commit would wait for it */
     if (err == 0)
-        err = fs->sync_dir(fs->arg, place->dir);
+        err = SYNC(JOURNAL_NAME, fs->sync_dir(fs->arg, place->dir));
     if (err == 0)
         err = place->note(place->arg, j->header.id);
     *out = err == 0 ? j : NULL;
@@ -437,7 +437,8 @@ static void uncache(const struct journal *j)
 static void names_sync(void *arg)
 {
     struct journal *j = arg;
-    j->commit.names_error = j->place.fs->sync_dir(j->place.fs->arg, j->place.dir);
+    j->commit.names_error =
+        SYNC(JOURNAL_NEW_LOGS, j->place.fs->sync_dir(j->place.fs->arg, j->place.dir));
 }
 
 static int commit_sync(struct journal *j)
@@ -446,7 +447,7 @@ static int commit_sync(struct journal *j)
     pthread_t thread;
     bool beside = j->commit.has_new_log && j->place.threads > 0 &&
                   thread_start(&thread, &FLUSH, "journal-names", names_sync, j) == 0;
-    int err = fs_error_final(fs->sync(fs->arg, j->file));
+    int err = fs_error_final(SYNC(JOURNAL_COMMIT, fs->sync(fs->arg, j->file)));
     if (beside)
         pthread_join(thread, NULL);
     else if (j->commit.has_new_log)

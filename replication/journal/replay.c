@@ -395,7 +395,7 @@ static int note_loss(void *arg, const char *name)
     snprintf(path, sizeof(path), "%s/" LOG_LOSS_FILE, dir);
     int err = fs_put_text(place->fs, path, ""); /* without bytes, it fits on a full disk */
     if (err == 0)
-        err = place->fs->sync_dir(place->fs->arg, dir);
+        err = SYNC(LOSS_NOTE, place->fs->sync_dir(place->fs->arg, dir));
     return err == -ENOTDIR || err == -ENOENT || err == -EACCES ? 0 : err;
 }
 

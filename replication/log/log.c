@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "proto/base/logging.h"
+#include "proto/base/mutant.h"
 #include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_journal.h"
 #include "replication/log/log_purges.h"
@@ -342,9 +343,9 @@ enum error_code log_checkpoint(struct log *log)
     if (err == 0)
         err = log_store_snapshot(log);
     if (err == 0)
-        err = segment_sync_indexes(log_active(log));
+        err = SYNC(CHECKPOINT_INDEXES, segment_sync_indexes(log_active(log)));
     if (err == 0)
-        err = log->fs->sync_dir(log->fs->arg, log->dir);
+        err = SYNC(CHECKPOINT_NAMES, log->fs->sync_dir(log->fs->arg, log->dir));
     return err == 0 ? ERR_NONE : log_disk_error(log, "checkpoint", err);
 }
 
@@ -365,7 +366,7 @@ int log_store_start(struct log *log, int64_t start_offset, int64_t lives)
     log_print_number(start_offset, text);
     int err = fs_put_text(fs, temporary, text);
     if (err == 0)
-        err = fs_sync_path(fs, temporary);
+        err = SYNC(LOG_START, fs_sync_path(fs, temporary));
     mutex_lock(&log->start_lock);
     bool current = log->lives == lives;
     if (err == 0 && current)
@@ -373,5 +374,5 @@ int log_store_start(struct log *log, int64_t start_offset, int64_t lives)
     mutex_unlock(&log->start_lock);
     if (err != 0 || !current)
         (void)fs->remove(fs->arg, temporary);
-    return err == 0 && current ? fs->sync_dir(fs->arg, log->dir) : err;
+    return err == 0 && current ? SYNC(LOG_START_NAME, fs->sync_dir(fs->arg, log->dir)) : err;
 }

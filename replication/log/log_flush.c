@@ -93,9 +93,9 @@ int log_settle(struct log *log)
         return 0;
     int err = log->epochs.deferred ? epochs_settle(&log->epochs) : 0;
     if (err == 0)
-        err = log_sync_folder(log);
+        err = SYNC(SETTLED_FOLDER, log_sync_folder(log));
     if (err == 0)
-        err = log->fs->sync_dir(log->fs->arg, log->dir);
+        err = SYNC(SETTLED_NAMES, log->fs->sync_dir(log->fs->arg, log->dir));
     log->fresh = err != 0;
     return err;
 }

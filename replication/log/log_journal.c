@@ -173,7 +173,7 @@ static int sync_journaled(struct log *log)
 {
     for (size_t i = 0; i < log->segments.count; i++) {
         struct segment *seg = log->segments.items[i];
-        int err = seg->journaled ? owed_settle(seg) : 0;
+        int err = seg->journaled ? SYNC(BEFORE_MARK_GOES, owed_settle(seg)) : 0;
         if (err != 0)
             return err;
         seg->journaled = seg->holds = false;
@@ -189,7 +189,7 @@ int log_replace_mark(struct log *log, int64_t mark)
     int err = name_anew(log->fs, path, left);
     if (err == 0)
         log->left_mark = MAX(log->left_mark, mark + 1);
-    return err == 0 ? log->fs->sync_dir(log->fs->arg, log->dir) : err;
+    return err == 0 ? SYNC(MARK_GONE, log->fs->sync_dir(log->fs->arg, log->dir)) : err;
 }
 
 int log_leave_journal(struct log *log)

@@ -38,24 +38,24 @@ static int sync_do(enum sync_kind kind, const struct log *log, struct segment *s
     case BATCHES:
         return segment_sync_batches(seg);
     case OFFSETS:
-        return index_sync(&seg->offsets);
+        return SYNC(FLUSH_OFFSETS, index_sync(&seg->offsets));
     case TIMES:
-        return index_sync(&seg->times);
+        return SYNC(FLUSH_TIMES, index_sync(&seg->times));
     case TXNS:
-        return txn_index_sync(&seg->txns);
+        return SYNC(FLUSH_TXNS, txn_index_sync(&seg->txns));
     case FOLDER:
         fs_folder_of(seg != NULL ? seg->path : log->epochs.path, path);
-        return fs->sync_dir(fs->arg, path);
+        return SYNC(FLUSH_NAMES, fs->sync_dir(fs->arg, path));
     case METADATA:
         log_path(log, LOG_METADATA_FILE, path);
-        return fs_sync_path(fs, path);
+        return SYNC(FLUSH_ID, fs_sync_path(fs, path));
     case EPOCHS:
-        return fs_sync_path(fs, log->epochs.path);
+        return SYNC(FLUSH_EPOCHS, fs_sync_path(fs, log->epochs.path));
     case PARENT:
         break;
     }
     fs_folder_of(log->dir, path);
-    return fs->sync_dir(fs->arg, path);
+    return SYNC(FLUSH_PARENT, fs->sync_dir(fs->arg, path));
 }
 
 static void sync_run(void *arg)

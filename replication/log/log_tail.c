@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "proto/base/mutant.h"
 #include "replication/log/log_internal.h"
 
 void log_tail_producers(const struct log *log, int64_t offset, struct buffer *out)
@@ -37,9 +38,9 @@ static int snapshot_put(const struct log *log, int64_t offset, struct slice prod
     if (err == 0)
         err = fs_write_at(fs, file, producers.data, producers.size, 0);
     if (err == 0)
-        err = fs->sync(fs->arg, file);
+        err = SYNC(TAIL_SNAPSHOT, fs->sync(fs->arg, file));
     fs->close(fs->arg, file);
-    return err != 0 ? err : fs->sync_dir(fs->arg, log->dir);
+    return err != 0 ? err : SYNC(TAIL_SNAPSHOT_NAME, fs->sync_dir(fs->arg, log->dir));
 }
 
 enum error_code log_tail_begin(struct log *log, int64_t offset, struct slice producers,
@@ -103,5 +104,5 @@ void log_tail_keep_producers(struct log *log, int64_t offset)
     if (err == -ENOENT || err == -EBADMSG)
         snapshot_renew(log, offset);
     else
-        (void)!fs_sync_path(log->fs, path);
+        (void)!SYNC(TAIL_KEPT_SNAPSHOT, fs_sync_path(log->fs, path));
 }

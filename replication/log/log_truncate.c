@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "proto/base/logging.h"
+#include "proto/base/mutant.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_journal.h"
 #include "replication/log/log_start.h"
@@ -69,12 +70,14 @@ static int cut_segments(struct log *log, int64_t offset)
 static int sync_all(struct log *log)
 {
     for (size_t i = log_first_unsynced(log); i < log->segments.count; i++) {
-        int err = log_sync_segment(log->segments.items[i]);
+        int err = SYNC(TRUNCATED_SEGMENTS, log_sync_segment(log->segments.items[i]));
         if (err != 0)
             return fs_is_short(err) ? err : fs_error_final(err); /* see log_flush_end() */
     }
-    int err = log->epochs_put > log->epochs_synced ? fs_sync_path(log->fs, log->epochs.path) : 0;
-    return err != 0 ? err : log->fs->sync_dir(log->fs->arg, log->dir);
+    int err = log->epochs_put > log->epochs_synced
+                  ? SYNC(TRUNCATED_EPOCHS, fs_sync_path(log->fs, log->epochs.path))
+                  : 0;
+    return err != 0 ? err : SYNC(TRUNCATED_NAMES, log->fs->sync_dir(log->fs->arg, log->dir));
 }
 
 static void lower_start(struct log *log)

@@ -177,7 +177,7 @@ int checkpoints_read(struct replicas *rs, struct log_dir *dir)
      * not used, because the next start would trust it. */
     err = rs->fs->remove(rs->fs->arg, path);
     if (err == 0)
-        err = rs->fs->sync_dir(rs->fs->arg, dir->path);
+        err = SYNC(CLEAN_MARKER_GONE, rs->fs->sync_dir(rs->fs->arg, dir->path));
     if (err != 0) {
         dir->clean = false;
         dir->clean_epoch = -1;

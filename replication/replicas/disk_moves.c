@@ -8,6 +8,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/mutant.h"
 #include "proto/base/rng.h"
 #include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_owner.h"
@@ -460,7 +461,7 @@ static int settle(struct replica_entry *e, const struct log *now, struct log *be
 {
     char retired[FS_PATH_MAX], parent[FS_PATH_MAX];
     const struct fs *fs = e->owner->dirs[from].fs;
-    int err = log_sync_folder(now);
+    int err = SYNC(MOVED_FOLDER, log_sync_folder(now));
     if (err != 0) {
         log_close(before);
         return err;
@@ -474,7 +475,7 @@ static int settle(struct replica_entry *e, const struct log *now, struct log *be
     if (!there)
         log_close(before);
     if (there && old == 0)
-        old = fs->sync_dir(fs->arg, parent);
+        old = SYNC(MOVED_FROM, fs->sync_dir(fs->arg, parent));
     flushes_return(e, NULL);
     if (there && old == 0)
         old = partition_folder_remove(fs, retired);

@@ -1,6 +1,7 @@
 /* The periodic work that waits for the disk of one log folder: checkpoints, retention, and the
  * checks of the folder. The background thread asks for it, and a thread of the folder does it. */
 #include "proto/base/clock.h"
+#include "proto/base/mutant.h"
 #include "replication/log/log_journal.h"
 #include "replication/log/log_owner.h"
 #include "replication/log/segments/owed.h"
@@ -78,7 +79,7 @@ static bool write_indexed(struct log_dir *dir)
     replicas_each_in(dir, note_owing, &owing);
     FOR_EACH (s, owing.segments.items, (ptrdiff_t)owing.segments.count)
         if (clock_monotonic_ms() < until_ms)
-            (void)!owed_pay(s->seg);
+            (void)!SYNC(BEFORE_CHECKPOINT, owed_pay(s->seg));
     drain_drop(&owing);
     return checkpoints_write_in(dir);
 }

@@ -6,6 +6,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/mutant.h"
 #include "replication/log/log_doubt.h"
 #include "replication/log/log_owner.h"
 #include "replication/log/recovery/index_audit.h"
@@ -176,7 +177,7 @@ void replica_mend(struct replica *r)
         replica_replay_from(r, seg);
     mutex_unlock(&r->lock);
     /* Only the log file is synced here. Its indexes have not changed, and flushes sync them. */
-    int err = size > 0 ? file_cache_settle(seg->files, &seg->log) : (int)size;
+    int err = size > 0 ? SYNC(MENDED_SEGMENT, file_cache_settle(seg->files, &seg->log)) : (int)size;
     if (err != 0 && err != -EBADMSG)
         dirs_suspect(e->owner, e->log_dir, err);
     if (size > 0)

@@ -142,7 +142,7 @@ static int sync_closed(struct replica_entry *e)
 {
     int err = 0;
     for (size_t i = 0; i < e->unsynced.count && err == 0; i++)
-        err = owed_settle(e->unsynced.items[i]);
+        err = SYNC(CLOSED_LOG, owed_settle(e->unsynced.items[i]));
     if (replica_is_damaged(e) || !fs_error_passes(err))
         replica_drop_unsynced(e);
     return err;

@@ -8,6 +8,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/mutant.h"
 #include "proto/base/rng.h"
 #include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_doubt.h"
@@ -473,6 +474,6 @@ int shelf_take(struct replica_entry *e, bool *whole, bool *clean)
         e->checkpointed = note.checkpointed;
     }
     atomic_store(&e->owner->checkpoint_now, true);
-    err = fs->sync_dir(fs->arg, dir->path);
+    err = SYNC(UNDELETED_FOLDER, fs->sync_dir(fs->arg, dir->path));
     return err == 0 ? shelf_note_remove(fs, path) : err;
 }

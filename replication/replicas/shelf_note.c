@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/base/mutant.h"
 #include "proto/base/text_checksum.h"
 
 #define FILE_NAME "deleted"
@@ -33,11 +34,11 @@ int shelf_note_sync(const struct fs *fs, const char *folder)
 {
     char path[FS_PATH_MAX];
     snprintf(path, sizeof(path), "%s/" FILE_NAME, folder);
-    int err = fs_sync_path(fs, path);
+    int err = SYNC(SHELF_NOTE, fs_sync_path(fs, path));
     if (err == 0)
-        err = fs->sync_dir(fs->arg, folder);
+        err = SYNC(SHELF_NOTE_NAME, fs->sync_dir(fs->arg, folder));
     fs_folder_of(folder, path);
-    return err == 0 ? fs->sync_dir(fs->arg, path) : err;
+    return err == 0 ? SYNC(SHELVED_FOLDER, fs->sync_dir(fs->arg, path)) : err;
 }
 
 static int parse(char *text, struct shelf_note *note)

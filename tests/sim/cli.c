@@ -16,8 +16,13 @@
 int mutant_active;
 
 static const struct simulation *simulation;
-static const char *program;
+static const char *program, *sync_left_out;
 static uint64_t seed_now;
+
+bool sync_is_left_out(const char *place)
+{
+    return sync_left_out != NULL && strcmp(place, sync_left_out) == 0;
+}
 
 static void print_failed(uint64_t seed, const char *failure)
 {
@@ -125,6 +130,7 @@ static int usage(void)
             "  --seeds    run these seeds; the first failure of each is printed\n"
             "  --fresh    seeds that nobody ran before; prints which\n"
             "  --mutant   break a rule; succeeds when a seed notices\n"
+            "  --without-sync PLACE   likewise, for a place of tests/syncs/places.toml\n"
             "  --try      this seed before the others\n"
             "  --trace    what happens, line by line (SIM_LOG=1: the nodes' log lines, too)\n",
             program);
@@ -139,6 +145,9 @@ int cli_main(const struct simulation *s, int argc, char **argv)
     for (int i = 1; i < argc; i++) {
         if (strcmp(argv[i], "--mutant") == 0 && i + 1 < argc) {
             mutant_active = atoi(argv[++i]);
+        } else if (strcmp(argv[i], "--without-sync") == 0 && i + 1 < argc) {
+            sync_left_out = argv[++i];
+            mutant_active = -1;
         } else if (strcmp(argv[i], "--try") == 0 && i + 1 < argc) {
             try_first = strtoull(argv[++i], NULL, 10);
         } else if (strcmp(argv[i], "--trace") == 0) {

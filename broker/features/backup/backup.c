@@ -13,6 +13,7 @@
 #include "coord/image/topic_name.h"
 #include "coord/quorum/quorum.h"
 #include "proto/base/clock.h"
+#include "proto/base/mutant.h"
 #include "proto/text/progress.h"
 #include "replication/copy/checksums.h"
 #include "replication/copy/live_dir.h"
@@ -164,11 +165,11 @@ static int finish(const struct backup *b)
         return err;
     err = write_checksum(b);
     if (err == 0)
-        err = fs_real.sync_dir(NULL, b->dir);
+        err = SYNC(BACKUP_NAMES, fs_real.sync_dir(NULL, b->dir));
     if (err == 0)
         err = fs_real.rename(NULL, b->unfinished, path);
     if (err == 0)
-        err = fs_real.sync_dir(NULL, b->dir);
+        err = SYNC(BACKUP_FINISHED, fs_real.sync_dir(NULL, b->dir));
     return place_report(err, "write", path);
 }
 

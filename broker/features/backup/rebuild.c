@@ -10,6 +10,7 @@
 #include "broker/features/backup/places.h"
 #include "proto/base/clock.h"
 #include "proto/base/crc32c.h"
+#include "proto/base/mutant.h"
 #include "proto/base/order.h"
 #include "proto/text/progress.h"
 #include "replication/log/files/partition_metadata.h"
@@ -124,7 +125,7 @@ static int segment_close(struct building *b)
         return 0;
     int err = segment_write(b);
     if (err == 0 && b->is_front)
-        err = fs_real.sync(NULL, b->segment);
+        err = SYNC(REBUILT_SEGMENT, fs_real.sync(NULL, b->segment));
     fs_real.close(NULL, b->segment);
     b->segment = FS_FILE_NONE;
     return err;

@@ -8,6 +8,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/mutant.h"
 #include "replication/log/cleanup/compact_internal.h"
 #include "replication/log/log_journal.h"
 #include "replication/log/log_purges.h"
@@ -402,7 +403,7 @@ static int clean_group(struct compaction *c)
         err = segment_store_indexes(c->cleaned);
     atomic_store(&c->cleaned->sealed, true);
     if (err == 0)
-        err = log_sync_segment(c->cleaned);
+        err = SYNC(COMPACTED_SEGMENT, log_sync_segment(c->cleaned));
     return err;
 }
 

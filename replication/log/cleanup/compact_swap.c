@@ -18,6 +18,7 @@
 #include <stdlib.h>
 
 #include "proto/base/logging.h"
+#include "proto/base/mutant.h"
 #include "replication/log/cleanup/compact_internal.h"
 
 struct swap {
@@ -59,7 +60,7 @@ static int forget_note(const struct swap *swap)
     char path[FS_PATH_MAX];
     snprintf(path, sizeof(path), "%s/" COMPACT_SWAP_FILE, swap->dir);
     int err = swap->fs->remove(swap->fs->arg, path);
-    return err == 0 ? swap->fs->sync_dir(swap->fs->arg, swap->dir) : err;
+    return err == 0 ? SYNC(SWAP_NOTE_GONE, swap->fs->sync_dir(swap->fs->arg, swap->dir)) : err;
 }
 
 int compact_swap_names(const struct fs *fs, const char *dir, const struct compact_note *note)
@@ -84,7 +85,7 @@ int compact_swap_names(const struct fs *fs, const char *dir, const struct compac
 
 int compact_swap_end(const struct fs *fs, const char *dir)
 {
-    int err = fs->sync_dir(fs->arg, dir);
+    int err = SYNC(SWAPPED_NAMES, fs->sync_dir(fs->arg, dir));
     return err == 0 ? forget_note(&(struct swap){.fs = fs, .dir = dir}) : err;
 }
 

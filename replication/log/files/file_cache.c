@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "proto/base/mutant.h"
 #include "proto/base/thread.h"
 #include "proto/base/vec.h"
 #include "proto/base/waiting.h"
@@ -131,7 +132,7 @@ static void sync_unlocked(struct file_cache *cache, struct cached_file *f) HOLDS
     f->syncing = sync;
     f->dirty = false;
     mutex_unlock(&cache->lock);
-    int err = fs->sync(fs->arg, file);
+    int err = SYNC(SEGMENT, fs->sync(fs->arg, file));
     mutex_lock(&cache->lock);
     bool orphaned = sync->orphaned;
     free(sync);

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "proto/base/mutant.h"
 #include "proto/base/rng.h"
 
 #define FILE_NAME      "partition.metadata"
@@ -212,7 +213,7 @@ int partition_folder_set_aside(const struct fs *fs, const char *dir, struct uuid
     if (err == 0)
         err = fs->rename(fs->arg, dir, aside);
     fs_folder_of(dir, parent);
-    return err == 0 ? fs->sync_dir(fs->arg, parent) : err;
+    return err == 0 ? SYNC(STRAY_NAME, fs->sync_dir(fs->arg, parent)) : err;
 }
 
 int partition_folder_keep(const struct fs *fs, const char *dir, char aside[FS_PATH_MAX])

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "proto/base/mutant.h"
 #include "proto/base/waiting.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/recovery/hidden_indexes.h"
@@ -123,7 +124,7 @@ int index_rebuild(const struct segment *seg, int64_t size, int32_t interval_byte
     }
     if (err == 0)
         err = segment_store_indexes(to);
-    return err == 0 ? segment_sync_indexes(to) : err;
+    return err == 0 ? SYNC(REBUILT_INDEXES, segment_sync_indexes(to)) : err;
 }
 
 int index_rebuild_swap(struct log *log, struct segment *seg, const struct segment *made)

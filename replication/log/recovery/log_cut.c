@@ -9,6 +9,7 @@
 
 #include "proto/base/crc32c.h"
 #include "proto/base/logging.h"
+#include "proto/base/mutant.h"
 #include "replication/log/cleanup/compact_internal.h"
 #include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_doubt.h"
@@ -108,7 +109,7 @@ static int copy_rest(struct cut *c)
     if (err != 0 && partition_folder_remove(fs, c->aside) != 0)
         LOG_WARN("could not remove a half-made copy", "dir=%s", c->aside);
     fs_folder_of(c->log->dir, parent);
-    return err == 0 ? fs->sync_dir(fs->arg, parent) : err;
+    return err == 0 ? SYNC(CUT_ASIDE_FOLDER, fs->sync_dir(fs->arg, parent)) : err;
 }
 
 /* Moves a later file aside, or removes it if nothing is set aside. */
@@ -137,16 +138,16 @@ static int cut_off(struct cut *c)
     for (size_t i = c->later.count; err == 0 && i > 0; i--)
         err = take_later(c, c->later.items[i - 1]);
     if (err == 0 && c->aside[0] != '\0') { /* a torn end that returns is only cut again */
-        err = fs->sync_dir(fs->arg, c->aside);
+        err = SYNC(CUT_ASIDE_NAMES, fs->sync_dir(fs->arg, c->aside));
         if (err == 0)
             err = log_cutting_begin(c->log);
     }
     if (err == 0)
-        err = fs->sync_dir(fs->arg, c->log->dir);
+        err = SYNC(CUT_NAMES, fs->sync_dir(fs->arg, c->log->dir));
     if (err == 0)
         err = fs->truncate(fs->arg, c->file, c->at->position);
     if (err == 0)
-        err = fs->sync(fs->arg, c->file);
+        err = SYNC(CUT_SEGMENT, fs->sync(fs->arg, c->file));
     if (err == 0)
         log_cutting_end(c->log);
     return err;

@@ -107,7 +107,7 @@ static int empty(struct look *k)
         return content;
     vec_clear(&k->segments);
     int err = r->fs->list(r->fs->arg, r->dir, remove_name, (void *)r);
-    return err == 0 ? r->fs->sync_dir(r->fs->arg, r->dir) : err;
+    return err == 0 ? SYNC(EMPTIED_FOLDER, r->fs->sync_dir(r->fs->arg, r->dir)) : err;
 }
 
 static int make_file(const struct restoring *r, const char *path)

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "proto/base/mutant.h"
 #include "replication/log/files/file_names.h"
 
 void owed_add(struct segment *seg, unsigned files)
@@ -38,19 +39,19 @@ static int sync_names(const struct fs *fs, const char *dir)
     char parent[FS_PATH_MAX];
     int err = fs->sync_dir(fs->arg, dir);
     fs_folder_of(dir, parent);
-    return err == -ENOENT ? fs->sync_dir(fs->arg, parent) : err;
+    return err == -ENOENT ? SYNC(OWED_FOLDER_GONE, fs->sync_dir(fs->arg, parent)) : err;
 }
 
 static int files_sync(struct segment *seg, unsigned files)
 {
     char dir[FS_PATH_MAX];
     fs_folder_of(seg->path, dir);
-    int err = files & OWED_INDEXES ? segment_sync_indexes(seg) : 0;
+    int err = files & OWED_INDEXES ? SYNC(OWED_INDEXES, segment_sync_indexes(seg)) : 0;
     if (err == 0 && (files & OWED_METADATA))
-        err = sync_in(seg->fs, dir, LOG_METADATA_FILE);
+        err = SYNC(OWED_ID, sync_in(seg->fs, dir, LOG_METADATA_FILE));
     if (err == 0 && (files & OWED_EPOCHS))
-        err = sync_in(seg->fs, dir, LOG_EPOCHS_FILE);
-    return err == 0 && (files & OWED_FOLDER) ? sync_names(seg->fs, dir) : err;
+        err = SYNC(OWED_EPOCHS, sync_in(seg->fs, dir, LOG_EPOCHS_FILE));
+    return err == 0 && (files & OWED_FOLDER) ? SYNC(OWED_NAMES, sync_names(seg->fs, dir)) : err;
 }
 
 int owed_pay(struct segment *seg)

@@ -418,16 +418,16 @@ bool segment_indexes_are_stored(const struct segment *seg)
 
 int segment_sync_indexes(struct segment *seg)
 {
-    int err = index_sync(&seg->offsets);
+    int err = SYNC(OFFSET_INDEX, index_sync(&seg->offsets));
     if (err == 0)
-        err = index_sync(&seg->times);
+        err = SYNC(TIME_INDEX, index_sync(&seg->times));
     return err == 0 ? txn_index_sync(&seg->txns) : err;
 }
 
 int segment_sync_batches(struct segment *seg)
 {
     int err = held_end(seg);
-    return err == 0 ? file_cache_settle(seg->files, &seg->log) : err;
+    return err == 0 ? SYNC(FLUSH_BATCHES, file_cache_settle(seg->files, &seg->log)) : err;
 }
 
 int segment_settle(struct segment *seg)
@@ -437,7 +437,7 @@ int segment_settle(struct segment *seg)
         return err;
     if (err != 0)
         file_cache_fail(seg->files, &seg->log, fs_error_final(err));
-    return fs_error_final(file_cache_settle(seg->files, &seg->log));
+    return fs_error_final(SYNC(SETTLED_BATCHES, file_cache_settle(seg->files, &seg->log)));
 }
 
 int segment_rename_deleted(struct segment *seg)

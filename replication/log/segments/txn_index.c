@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "proto/base/buffer.h"
+#include "proto/base/mutant.h"
 #include "proto/wire.h"
 #include "replication/log/files/file_names.h"
 
@@ -119,11 +120,11 @@ int txn_index_store(struct txn_index *ix)
 int txn_index_sync(const struct txn_index *ix)
 {
     char summary[FS_PATH_MAX];
-    int err = fs_sync_path(ix->fs, ix->path);
+    int err = SYNC(TXN_INDEX, fs_sync_path(ix->fs, ix->path));
     if (err == 0) {
         const char *dot = strchr(strrchr(ix->path, '/'), '.');
         snprintf(summary, sizeof(summary), "%.*s" SUMMARY_SUFFIX, (int)(dot - ix->path), ix->path);
-        err = fs_sync_path(ix->fs, summary);
+        err = SYNC(SUMMARY, fs_sync_path(ix->fs, summary));
     }
     return err == -ENOENT ? 0 : err; /* nothing was aborted, or the segment was deleted meanwhile */
 }

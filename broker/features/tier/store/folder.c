@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "broker/features/tier/store/pools.h"
+#include "proto/base/mutant.h"
 #include "proto/base/order.h"
 #include "proto/base/rng.h"
 #include "proto/base/thread.h"
@@ -93,7 +94,7 @@ static int make_parents(const char *file, size_t known)
             continue;
         err = fs_real.make_dir(NULL, path);
         if (err == 0)
-            err = fs_real.sync_dir(NULL, above);
+            err = SYNC(OBJECT_FOLDER, fs_real.sync_dir(NULL, above));
     }
     return err;
 }
@@ -133,7 +134,7 @@ static int write_parts(struct folder *f, const struct store_call *call, const ch
             err = copy(f, file.fd, part->fd, part->position, part->size);
     }
     if (err == 0)
-        err = fs_real.sync(NULL, file);
+        err = SYNC(OBJECT, fs_real.sync(NULL, file));
     fs_real.uncache(NULL, file, 0, 0);
     if (!atomic_exchange(&f->tidied, true) && fstat(file.fd, &st) == 0)
         tidy(f, call->key, st.st_mtime);
@@ -161,7 +162,7 @@ static int put(struct folder *f, struct store_call *call)
     }
     if (err != 0)
         unlink(temporary);
-    return err != 0 ? err : fs_real.sync_dir(NULL, above);
+    return err != 0 ? err : SYNC(OBJECT_NAME, fs_real.sync_dir(NULL, above));
 }
 
 /* --- Get --- */
