@@ -73,22 +73,12 @@ static int split(const char *list, char **out, int max)
     return count;
 }
 
-int node_data_make_dirs(char *path)
+int node_data_make_dirs(const char *path)
 {
-    for (char *at = path + 1;; at++) {
-        if (*at != '/' && *at != '\0')
-            continue;
-        char keep = *at;
-        *at = '\0';
-        int rc = mkdir(path, 0755) < 0 && errno != EEXIST ? -errno : 0;
-        *at = keep;
-        if (rc < 0) {
-            LOG_ERROR("cannot make the data folder", "dir=%s error=\"%s\"", path, strerror(-rc));
-            return rc;
-        }
-        if (keep == '\0')
-            return 0;
-    }
+    int err = fs_make_path(path, 0755);
+    if (err != 0)
+        LOG_ERROR("cannot make the data folder", "dir=%s error=\"%s\"", path, strerror(-err));
+    return err;
 }
 
 static int replicas_begin(struct node *n, char **dirs, int count,

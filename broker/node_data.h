@@ -14,4 +14,4 @@ int node_data_open(struct node *n, const struct quorum_callbacks *quorum,
 void node_data_warn_overruled(const struct node *n);
 
 /* Creates a folder and its parents. Returns 0, or -errno after logging the reason. */
-int node_data_make_dirs(char *path);
+int node_data_make_dirs(const char *path);

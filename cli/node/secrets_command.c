@@ -111,9 +111,8 @@ static bool is_missing(const char *folder, const char *name)
 
 static int folder_make(const char *path)
 {
-    if (mkdir(path, 0700) == 0 || errno == EEXIST)
-        return 0;
-    return refuse("cannot make the folder %s: %s", path, strerror(errno));
+    int rc = fs_make_path(path, 0700);
+    return rc == 0 ? 0 : refuse("cannot make the folder %s: %s", path, strerror(-rc));
 }
 
 static int file_write(const char *folder, const char *name, const struct buffer *content)

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "broker/core/cluster/folders.h"
+#include "proto/base/mutant.h"
 #include "proto/base/rng.h"
 #include "proto/text/progress.h"
 #include "replication/log/files/partition_metadata.h"
@@ -43,23 +44,6 @@ int place_report(int err, const char *verb, const char *path)
     return err;
 }
 
-/* Creates the folder and its parents, durably. */
-static int make(const char *dir)
-{
-    char path[FS_PATH_MAX], parent[FS_PATH_MAX];
-    int err = 0;
-    for (size_t size = 0; err == 0 && dir[size] != '\0';) {
-        size += 1 + strcspn(dir + size + 1, "/");
-        snprintf(path, sizeof(path), "%.*s", (int)size, dir);
-        fs_folder_of(path, parent);
-        if (mkdir(path, 0700) == 0)
-            err = fs_real.sync_dir(NULL, parent);
-        else if (errno != EEXIST)
-            err = -errno;
-    }
-    return err;
-}
-
 static int refuse_name(void *arg, const char *name)
 {
     (void)arg;
@@ -68,7 +52,7 @@ static int refuse_name(void *arg, const char *name)
 
 int place_take(const char *dir)
 {
-    int err = make(dir);
+    int err = fs_make_path(dir, 0700);
     if (err == 0)
         err = fs_real.list(NULL, dir, refuse_name, NULL);
     if (err != -ENOTEMPTY)
@@ -121,10 +105,11 @@ int places_restore_end(const struct places *p)
         char path[FS_PATH_MAX];
         const char *dir = p->log_dirs.items[i];
         snprintf(path, sizeof(path), "%s/" FOLDER_RESTORING, dir);
-        err = fs_real.sync_dir(NULL, dir); /* the names of the logs */
+        err = SYNC(RESTORED_NAMES, fs_real.sync_dir(NULL, dir)); /* the names of the logs */
         if (err == 0)
             err = fs_real.remove(NULL, path);
-        place_report(err = err == 0 ? fs_real.sync_dir(NULL, dir) : err, "remove", path);
+        place_report(err = err == 0 ? SYNC(RESTORE_ENDED, fs_real.sync_dir(NULL, dir)) : err,
+                     "remove", path);
     }
     return err;
 }
@@ -152,8 +137,8 @@ int places_sync(const struct places *p)
     int err = 0;
     for (size_t i = 0; err == 0 && i < p->log_dirs.count; i++) {
         int fd = open(p->log_dirs.items[i], O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-        err =
-            place_report(fd < 0 || syncfs(fd) != 0 ? -errno : 0, "write in", p->log_dirs.items[i]);
+        err = place_report(fd < 0 || SYNC(RESTORED_FILES, syncfs(fd)) != 0 ? -errno : 0, "write in",
+                           p->log_dirs.items[i]);
         if (fd >= 0)
             close(fd);
     }

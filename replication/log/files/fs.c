@@ -13,6 +13,7 @@
 #include <sys/statvfs.h>
 #include <unistd.h>
 
+#include "proto/base/mutant.h"
 #include "proto/base/vec.h"
 #include "replication/log/files/file_cache.h"
 #include "replication/log/files/page_cache.h"
@@ -390,7 +391,7 @@ static int write_whole(const struct fs *fs, const char *path, const char *text, 
     if (err == 0 && part.iov_len > 0)
         err = fs->write(fs->arg, file, &part, 1, 0);
     if (err == 0 && synced)
-        err = fs->sync(fs->arg, file);
+        err = SYNC(TEXT, fs->sync(fs->arg, file));
     fs->close(fs->arg, file);
     return err;
 }
@@ -435,12 +436,28 @@ int fs_write_text(const struct fs *fs, const char *path, const char *text)
     char folder[FS_PATH_MAX];
     fs_folder_of(path, folder);
     int err = replace(fs, path, text, true);
-    return err == 0 ? fs->sync_dir(fs->arg, folder) : err;
+    return err == 0 ? SYNC(TEXT_NAME, fs->sync_dir(fs->arg, folder)) : err;
 }
 
 int fs_replace_text(const struct fs *fs, const char *path, const char *text)
 {
     return replace(fs, path, text, false);
+}
+
+int fs_make_path(const char *dir, unsigned mode)
+{
+    char path[FS_PATH_MAX], parent[FS_PATH_MAX];
+    int err = 0;
+    for (size_t size = 0; err == 0 && dir[size] != '\0';) {
+        size += 1 + strcspn(dir + size + 1, "/");
+        snprintf(path, sizeof(path), "%.*s", (int)size, dir);
+        fs_folder_of(path, parent);
+        if (mkdir(path, mode) == 0)
+            err = SYNC(NEW_FOLDER, fs_real.sync_dir(NULL, parent));
+        else if (errno != EEXIST)
+            err = -errno;
+    }
+    return err;
 }
 
 void fs_folder_of(const char *path, char folder[FS_PATH_MAX])

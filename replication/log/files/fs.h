@@ -111,6 +111,8 @@ int fs_replace_text(const struct fs *fs, const char *path, const char *text) MUS
 int fs_put_text(const struct fs *fs, const char *path, const char *text) MUST_CHECK;
 /* The same, but syncs the file, though not its folder. */
 int fs_put_synced_text(const struct fs *fs, const char *path, const char *text) MUST_CHECK;
+/* Creates a real folder and those above it, durably. Folders that exist stay as they are. */
+int fs_make_path(const char *dir, unsigned mode) MUST_CHECK;
 /* Syncs a file that is given by its path. */
 int fs_sync_path(const struct fs *fs, const char *path) MUST_CHECK;
 /* Returns 0 if the file exists, -ENOENT if not, or another -errno if that is unknown. */
