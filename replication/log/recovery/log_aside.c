@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "proto/base/logging.h"
+#include "proto/base/mutant.h"
 #include "replication/log/files/partition_metadata.h"
 #include "replication/log/log_internal.h"
 #include "replication/log/log_journal.h"
@@ -32,7 +33,7 @@ int log_copy_bytes(const struct fs *fs, struct fs_file from, int64_t position, i
     }
     free(chunk);
     if (err == 0)
-        err = fs->sync(fs->arg, to);
+        err = SYNC(ASIDE_COPY, fs->sync(fs->arg, to));
     fs->close(fs->arg, to);
     return err;
 }
@@ -114,11 +115,11 @@ static enum error_code set_aside(struct log *log, int64_t offset, struct log_asi
         return log_disk_error(log, "set records aside", err);
     }
     fs_folder_of(log->dir, parent);
-    err = move_segments(log, first + stays, aside);
+    err = SYNC(ASIDE_FOLDER, log->fs->sync_dir(log->fs->arg, parent));
     if (err == 0)
-        err = log->fs->sync_dir(log->fs->arg, aside);
+        err = move_segments(log, first + stays, aside);
     if (err == 0)
-        err = log->fs->sync_dir(log->fs->arg, parent);
+        err = SYNC(ASIDE_NAMES, log->fs->sync_dir(log->fs->arg, aside));
     return err == 0 ? ERR_NONE : log_half_done(log, "set records aside", err);
 }
 
