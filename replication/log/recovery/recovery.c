@@ -60,7 +60,7 @@ static int take_mark(struct log *log, const char *path, int64_t mark)
     if (file_name_ends_with(path, LOG_MARK_SUFFIX))
         return log_replace_mark(log, mark);
     log->left_mark = MAX(log->left_mark, mark);
-    return log->fs->sync_dir(log->fs->arg, log->dir);
+    return SYNC(LEFT_MARK, log->fs->sync_dir(log->fs->arg, log->dir));
 }
 
 static int take_file(void *arg, const char *name)
@@ -236,6 +236,8 @@ static int rebuild_segment(struct log *log, struct segment *seg, int64_t recover
     int err = forget ? index_forget(&seg->offsets) : 0;
     if (err == 0 && forget)
         err = index_forget(&seg->times);
+    if (err == 0 && forget && seg->size == 0) /* no replay of its batches will empty the file */
+        err = txn_index_truncate(&seg->txns, 0);
     vec_clear(&seg->txns.entries);
     seg->txns.count_stored = 0;
     seg->end_offset = seg->base_offset;
@@ -405,7 +407,9 @@ static enum error_code recover_segments(struct log *log, bool clean, int64_t rec
 static int recover_producers(struct log *log, int64_t now_ms)
 {
     /* First make sure that the damaged indexes are removed from the disk: see reindex_segment(). */
-    int err = log->recovery.reindexed ? log->fs->sync_dir(log->fs->arg, log->dir) : 0;
+    int err = log->recovery.reindexed
+                  ? SYNC(DAMAGED_INDEXES_GONE, log->fs->sync_dir(log->fs->arg, log->dir))
+                  : 0;
     if (err == 0)
         err = log_rebuild_producers(log, log->recovery.txns_from, now_ms);
     size_t first = log_segment_floor(log, log->recovery.txns_from), end = log->segments.count;
@@ -450,9 +454,9 @@ static bool lost_its_end(const struct log *log, int64_t recovery_point, int64_t 
  * It must not come back beside newer records. */
 static int end_cutting(struct log *log)
 {
-    int err = log_sync_segment(log_active(log));
+    int err = SYNC(CUTTING_SEGMENT, log_sync_segment(log_active(log)));
     if (err == 0)
-        err = log->fs->sync_dir(log->fs->arg, log->dir);
+        err = SYNC(CUTTING_NAMES, log->fs->sync_dir(log->fs->arg, log->dir));
     if (err == 0)
         log_cutting_end(log);
     return err;
