@@ -44,4 +44,5 @@ fuzz_target(registry mr_broker)
 fuzz_target(tier mr_broker)
 fuzz_target(queues mr_replication)
 fuzz_target(state mr_coord mr_replication)
-target_sources(fuzz_files PRIVATE ${CMAKE_SOURCE_DIR}/tests/sim/disk.c)
+target_sources(fuzz_files PRIVATE ${CMAKE_SOURCE_DIR}/tests/sim/disk.c
+               ${CMAKE_SOURCE_DIR}/tests/sim/names.c)

@@ -2,7 +2,7 @@
 # include partition_internal.h (which has one), are compiled again.
 set(PLAIN "$<TARGET_OBJECTS:mr_replication>;$<TARGET_OBJECTS:mr_coord>")
 foreach(source ${REPLICATION_SOURCES} ${COORD_SOURCES})
-  file(STRINGS ${source} found REGEX "MUTANT|partition_internal")
+  file(STRINGS ${source} found REGEX "MUTANT|SYNC[(]|partition_internal")
   if(found)
     list(APPEND MUTATED ${source})
     file(RELATIVE_PATH name ${CMAKE_SOURCE_DIR} ${source})
@@ -22,8 +22,8 @@ endfunction()
 mutable_library(sim_mutable "coord/(quorum|database)/")
 
 add_library(sim_world OBJECT cli.c journal.c sim.c plan.c net.c quorum.c node.c replica.c
-            folder.c harm.c fetch.c produce.c submit.c client.c group.c check.c disk.c clocks.c
-            harm_indexes.c journaling.c handover.c sessions.c
+            folder.c harm.c fetch.c produce.c submit.c client.c group.c check.c disk.c names.c
+            clocks.c harm_indexes.c journaling.c handover.c sessions.c
             txn/clients.c txn/coordinator.c txn/leader.c txn/offsets.c txn/check.c reports.c)
 target_compile_definitions(sim_world PRIVATE MILLRACE_MUTANTS)
 add_dependencies(sim_world generated)
@@ -66,7 +66,7 @@ target_compile_definitions(sim_groups PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_groups PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_groups generated)
 
-add_executable(sim_flush cli.c journal.c disk.c flush/run.c flush/threads.c)
+add_executable(sim_flush cli.c journal.c disk.c names.c flush/run.c flush/threads.c)
 target_compile_definitions(sim_flush PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_flush PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_flush generated)
@@ -75,6 +75,11 @@ foreach(function thread_start pthread_join pthread_mutex_lock pthread_mutex_unlo
                  sem_clockwait usleep nanosleep clock_gettime rng_system_uuid)
   target_link_options(sim_flush PRIVATE LINKER:--wrap=${function})
 endforeach()
+
+add_executable(sim_outages cli.c journal.c disk.c names.c outages/run.c outages/check.c)
+target_compile_definitions(sim_outages PRIVATE MILLRACE_MUTANTS)
+target_link_libraries(sim_outages PRIVATE sim_mutable mr_proto)
+add_dependencies(sim_outages generated)
 
 add_executable(sim_shares cli.c journal.c shares/run.c shares/log.c shares/leader.c shares/line.c
                shares/member.c)
@@ -87,7 +92,7 @@ target_compile_definitions(sim_homes PRIVATE MILLRACE_MUTANTS)
 target_link_libraries(sim_homes PRIVATE sim_mutable mr_proto)
 add_dependencies(sim_homes generated)
 
-add_executable(sim_partition cli.c journal.c disk.c partition/run.c partition/cluster.c
+add_executable(sim_partition cli.c journal.c disk.c names.c partition/run.c partition/cluster.c
                partition/fetch.c partition/history.c partition/check.c partition/compaction.c
                partition/tier.c partition/store.c partition/mirror.c
                ${CMAKE_SOURCE_DIR}/broker/core/cluster/mirroring.c
@@ -109,7 +114,8 @@ if(ASAN OR TSAN)
 else()
   set(SIM_SEEDS 300)
 endif()
-foreach(program sim sim_txn sim_quorum sim_groups sim_shares sim_homes sim_flush sim_sites)
+foreach(program sim sim_txn sim_quorum sim_groups sim_shares sim_homes sim_flush sim_sites
+                sim_outages)
   add_test(NAME ${program}_seeds COMMAND ${program} --seeds 1 ${SIM_SEEDS})
   set_tests_properties(${program}_seeds PROPERTIES LABELS sim TIMEOUT 1800)
 endforeach()
@@ -221,7 +227,8 @@ foreach(pair sim-1797499950043 sim-1797502297097 sim-1797502237121 sim-179750977
   list(GET both 0 program)
   list(GET both 1 seed)
   add_test(NAME ${program}_found_${seed} COMMAND ${program} --seeds ${seed} 1)
-  set_tests_properties(${program}_found_${seed} PROPERTIES LABELS sim TIMEOUT 120)
+  set_tests_properties(${program}_found_${seed} PROPERTIES LABELS sim TIMEOUT 120
+                       ENVIRONMENT SIM_KEEP_NAMES=1) # with lost names they take another course
 endforeach()
 
 # Seeds that fail because of a fault which is not fixed yet. tests/run lists them at its end. Such a

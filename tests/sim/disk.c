@@ -8,9 +8,10 @@
 #include "proto/base/buffer.h"
 #include "proto/base/vec.h"
 #include "replication/journal/format.h"
+#include "tests/sim/names.h"
 
 struct file {
-    char *path; /* NULL: removed; open files stay readable */
+    struct name name; /* a removed file that is open stays readable */
     bool folder;
     struct buffer now;
     struct buffer synced;
@@ -22,14 +23,15 @@ struct disk {
     bool full, sync_fails, stopping, stopped;
     int operations;         /* operations left until the disk stops */
     int error, error_after; /* the pending error (0: none); operations left before it */
-    bool watched, has_failed;
+    bool watched, has_failed, keeps_names;
+    int64_t changes;          /* of names */
     VEC(struct file *) files; /* the index is the descriptor; not reused while the file is open */
 };
 
 static int find(struct disk *d, const char *path)
 {
     for (size_t i = 0; i < d->files.count; i++) {
-        const char *name = d->files.items[i]->path;
+        const char *name = d->files.items[i]->name.path;
         if (name != NULL && strcmp(name, path) == 0)
             return (int)i;
     }
@@ -40,12 +42,30 @@ static int find(struct disk *d, const char *path)
 static int find_free(const struct disk *d)
 {
     for (size_t i = 0; i < d->files.count; i++)
-        if (d->files.items[i]->path == NULL && d->files.items[i]->users == 0)
+        if (d->files.items[i]->name.path == NULL && d->files.items[i]->users == 0 &&
+            d->files.items[i]->name.changed_at == 0)
             return (int)i;
     return -1;
 }
 
-static int add(struct disk *d, const char *path, bool folder)
+/* `path` is NULL for a removal. */
+static void name_change(struct disk *d, struct file *f, const char *path)
+{
+    char folder[FS_PATH_MAX];
+    name_will_change(&f->name, ++d->changes);
+    free(f->name.path);
+    f->name.path = NULL;
+    if (path != NULL) {
+        fs_folder_of(path, folder);
+        int parent = find(d, folder);
+        f->name.parent = parent >= 0 ? d->files.items[parent]->name.id : 0;
+        f->name.path = mem_strdup(path);
+    }
+    if (d->keeps_names || f->name.parent == 0)
+        name_settle(&f->name);
+}
+
+static int add_nameless(struct disk *d, bool folder)
 {
     int i = find_free(d);
     if (i < 0) {
@@ -55,7 +75,14 @@ static int add(struct disk *d, const char *path, bool folder)
     struct file *f = d->files.items[i];
     buffer_deinit(&f->now);
     buffer_deinit(&f->synced);
-    *f = (struct file){.path = mem_strdup(path), .folder = folder};
+    *f = (struct file){.name.id = ++d->changes, .folder = folder};
+    return i;
+}
+
+static int add(struct disk *d, const char *path, bool folder)
+{
+    int i = add_nameless(d, folder);
+    name_change(d, d->files.items[i], path);
     return i;
 }
 
@@ -71,12 +98,17 @@ static int meet_error(struct disk *d, bool needs_descriptor)
     return err;
 }
 
-/* Called before every operation that changes something. Returns 0 or -EIO. */
-static int step(struct disk *d)
+static bool is_stopped_now(struct disk *d)
 {
     if (d->stopping && d->operations-- <= 0)
         d->stopped = true;
-    return d->stopped ? -EIO : meet_error(d, false);
+    return d->stopped;
+}
+
+/* Called before every operation that changes something. Returns 0 or -EIO. */
+static int step(struct disk *d)
+{
+    return is_stopped_now(d) ? -EIO : meet_error(d, false);
 }
 
 static int disk_open(void *arg, const char *path, enum fs_open_mode mode, struct fs_file *file)
@@ -104,10 +136,8 @@ static void disk_close(void *arg, struct fs_file file)
         d->files.items[file.fd]->users--;
 }
 
-static void add_copy(struct disk *d, const struct file *f)
+static void copy_bytes(struct file *to, const struct file *f)
 {
-    int i = add(d, f->path, f->folder);
-    struct file *to = d->files.items[i];
     buffer_append_slice(&to->now, buffer_slice(&f->now));
     buffer_append_slice(&to->synced, buffer_slice(&f->synced));
 }
@@ -115,33 +145,49 @@ static void add_copy(struct disk *d, const struct file *f)
 struct disk *disk_copy(const struct disk *d)
 {
     struct disk *copy = disk_new();
-    FOR_EACH (f, d->files.items, (ptrdiff_t)d->files.count)
-        if ((*f)->path != NULL)
-            add_copy(copy, *f);
+    FOR_EACH (f, d->files.items, (ptrdiff_t)d->files.count) {
+        if ((*f)->name.path == NULL && (*f)->name.changed_at == 0)
+            continue;
+        int i = add_nameless(copy, (*f)->folder);
+        name_copy(&copy->files.items[i]->name, &(*f)->name);
+        copy_bytes(copy->files.items[i], *f);
+    }
+    copy->changes = d->changes;
     return copy;
 }
 
 static bool is_in(const struct file *f, const char *folder)
 {
     size_t size = strlen(folder);
-    return f->path != NULL && strncmp(f->path, folder, size) == 0 &&
-           (f->path[size] == 0 || f->path[size] == '/');
+    return f->name.path != NULL && strncmp(f->name.path, folder, size) == 0 &&
+           (f->name.path[size] == 0 || f->name.path[size] == '/');
 }
 
-static void forget(struct file *f)
+void disk_settle_names(struct disk *d)
 {
-    free(f->path);
-    f->path = NULL;
+    char folder[FS_PATH_MAX];
+    FOR_EACH (f, d->files.items, (ptrdiff_t)d->files.count) {
+        name_settle(&(*f)->name);
+        if ((*f)->name.path == NULL)
+            continue;
+        fs_folder_of((*f)->name.path, folder); /* a file may have been put back before its folder */
+        int parent = find(d, folder);
+        (*f)->name.parent = parent >= 0 ? d->files.items[parent]->name.id : 0;
+    }
 }
 
 void disk_put_back(struct disk *d, const struct disk *copy, const char *folder)
 {
     FOR_EACH (f, d->files.items, (ptrdiff_t)d->files.count)
         if (is_in(*f, folder))
-            forget(*f);
-    FOR_EACH (f, copy->files.items, (ptrdiff_t)copy->files.count)
-        if (is_in(*f, folder))
-            add_copy(d, *f);
+            name_change(d, *f, NULL);
+    FOR_EACH (f, copy->files.items, (ptrdiff_t)copy->files.count) {
+        if (!is_in(*f, folder))
+            continue;
+        int i = add(d, (*f)->name.path, (*f)->folder);
+        copy_bytes(d->files.items[i], *f);
+    }
+    disk_settle_names(d);
 }
 
 static struct file *get(void *arg, struct fs_file file)
@@ -270,7 +316,7 @@ static int disk_remove(void *arg, const char *path)
     int err = step(d);
     if (err != 0)
         return err;
-    forget(d->files.items[i]);
+    name_change(d, d->files.items[i], NULL);
     return 0;
 }
 
@@ -285,17 +331,19 @@ static int disk_rename(void *arg, const char *from, const char *to)
     if (err != 0)
         return err;
     int old = find(d, to);
-    if (old >= 0)
-        forget(d->files.items[old]);
+    if (old >= 0) {
+        name_change(d, d->files.items[old], NULL);
+        d->changes--; /* both happen at once */
+    }
     for (size_t k = 0; k < d->files.count; k++) {
-        char **path = &d->files.items[k]->path, text[FS_PATH_MAX];
-        if (*path == NULL || strncmp(*path, from, size) != 0 ||
-            ((*path)[size] != 0 && (*path)[size] != '/'))
+        char **path = &d->files.items[k]->name.path, text[FS_PATH_MAX];
+        if (*path == NULL || strncmp(*path, from, size) != 0 || (*path)[size] != '/')
             continue;
         snprintf(text, sizeof(text), "%s%s", to, *path + size);
         free(*path);
         *path = mem_strdup(text);
     }
+    name_change(d, d->files.items[i], to);
     return 0;
 }
 
@@ -312,8 +360,17 @@ static int disk_make_dir(void *arg, const char *path)
 
 static int disk_sync_dir(void *arg, const char *path)
 {
-    (void)path;
-    return meet_error(arg, true);
+    struct disk *d = arg;
+    int i = find(d, path), err = meet_error(d, true);
+    if (err != 0 || d->keeps_names)
+        return err;
+    if (i < 0)
+        return -ENOENT;
+    if (is_stopped_now(d))
+        return -EIO;
+    FOR_EACH (f, d->files.items, (ptrdiff_t)d->files.count)
+        name_synced(&(*f)->name, d->files.items[i]->name.id);
+    return 0;
 }
 
 static int compare_names(const void *a, const void *b)
@@ -329,7 +386,7 @@ static int disk_list(void *arg, const char *path, int (*each)(void *each_arg, co
     VEC(char *) names = {0};
     int rc = find(d, path) < 0 ? -ENOENT : meet_error(d, true);
     for (size_t i = 0; i < d->files.count; i++) {
-        const char *name = d->files.items[i]->path;
+        const char *name = d->files.items[i]->name.path;
         if (name != NULL && strncmp(name, path, size) == 0 && name[size] == '/' &&
             strchr(name + size + 1, '/') == NULL)
             vec_push(&names, mem_strdup(name + size + 1));
@@ -354,7 +411,9 @@ static int64_t disk_free_bytes(void *arg, const char *path)
 
 struct disk *disk_new(void)
 {
-    return mem_zalloc(sizeof(struct disk));
+    struct disk *d = mem_zalloc(sizeof(*d));
+    d->keeps_names = getenv("SIM_KEEP_NAMES") != NULL;
+    return d;
 }
 
 void disk_free(struct disk *d)
@@ -363,7 +422,7 @@ void disk_free(struct disk *d)
         return;
     for (size_t i = 0; i < d->files.count; i++) {
         struct file *f = d->files.items[i];
-        free(f->path);
+        name_deinit(&f->name);
         buffer_deinit(&f->now);
         buffer_deinit(&f->synced);
         free(f);
@@ -440,6 +499,11 @@ void disk_stop_after(struct disk *d, int operations)
     d->operations = operations;
 }
 
+void disk_resume(struct disk *d)
+{
+    d->stopping = d->stopped = false;
+}
+
 bool disk_stopped(const struct disk *d)
 {
     return d->stopped;
@@ -455,7 +519,7 @@ static void keep_some_sectors(struct file *f, struct rng *rng)
 {
     enum { SECTOR = 64 };
     size_t size = MIN(f->now.size, f->synced.size);
-    if (f->deaf || f->path == NULL || strstr(f->path, JOURNAL_FILE) == NULL)
+    if (f->deaf || f->name.path == NULL || strstr(f->name.path, JOURNAL_FILE) == NULL)
         return;
     for (size_t at = 0; at < size; at += SECTOR) {
         size_t n = MIN(size - at, (size_t)SECTOR);
@@ -464,11 +528,21 @@ static void keep_some_sectors(struct file *f, struct rng *rng)
     }
 }
 
+static void lose_names(struct disk *d, struct rng rng)
+{
+    VEC(struct name *) names = {0};
+    FOR_EACH (f, d->files.items, (ptrdiff_t)d->files.count)
+        vec_push(&names, &(*f)->name);
+    names_crash(names.items, names.count, &rng);
+    vec_deinit(&names);
+}
+
 int64_t disk_crash(struct disk *d, struct rng *rng)
 {
     int64_t lost = 0;
     d->sync_fails = d->stopping = d->stopped = false;
     d->error = 0;
+    lose_names(d, *rng);
     for (size_t i = 0; i < d->files.count; i++) {
         struct file *f = d->files.items[i];
         size_t keep = f->synced.size;

@@ -277,6 +277,7 @@ static bool step(struct sim *s)
         next_phase(s);
     } else if (run.phase == STOPPING && stop_all(s)) {
         damage(s);
+        disk_settle_names(victim->disk);
         s->nodes[run.order[0]].start_ms = s->now_ms;
         next_phase(s);
     } else if (run.phase == FIRST_BACK && s->now_ms - run.since_ms >= GAP_MS) {

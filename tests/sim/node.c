@@ -131,6 +131,7 @@ static void harm_step(struct sim *s, int n, bool crashed)
     int index = (int)rng_below(&s->faults, (uint64_t)s->plan.partitions);
     if (one_in > 0 && harm_indexes(&node->fs, TOPIC, index, s->seed + (uint64_t)s->now_ms))
         trace(s, "the disk of node %d damages an index of partition %d", n, index);
+    disk_settle_names(node->disk);
     if (s->healing || one_in == 0 || rng_below(&s->faults, (uint64_t)one_in) != 0 ||
         node->replicas[index].renewed || !may_harm(s, n, index))
         return;
@@ -139,6 +140,7 @@ static void harm_step(struct sim *s, int n, bool crashed)
     disk_set_full(node->disk, false);
     const char *what = harm(&node->fs, TOPIC, index, crashed, &s->faults);
     disk_set_full(node->disk, full);
+    disk_settle_names(node->disk);
     if (what == NULL) {
         disk_free(before);
         return;
