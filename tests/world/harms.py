@@ -122,7 +122,7 @@ class Harms:
             node.stop()
         elif harm.kind in DAMAGE:
             node.stop() if harm.choice < 0.5 else node.kill()
-            self.story.tell(wipe(node) if harm.kind == "wipe" else rot(node))
+            wipe(node) if harm.kind == "wipe" else rot(node, harm)
         elif harm.kind == "pause":
             node.pause(True)
         elif harm.kind == "eio":

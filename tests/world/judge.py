@@ -23,7 +23,7 @@ LINGERING = (*LINKS, "pause", "hang", "freeze")  # the cluster may react when th
 STOP_WAITS_S = 10.0  # for a follower that makes no progress
 
 
-def _replica_sets(story: Story, partition: Partition, start: float, end: float) -> list[set[int]]:
+def replica_sets(story: Story, partition: Partition, start: float, end: float) -> list[set[int]]:
     """Returns all sets of replicas that the partition may have had. A move is seen a bit late."""
     placements = story.placements[partition]
     ends = [placement.seen_at for placement in placements[1:]] + [math.inf]
@@ -40,7 +40,7 @@ def _can_take_writes(plan: Plan, story: Story, partition: Partition, unwell: set
                      last_write: float, end: float) -> bool:
     """Whether enough replicas are well, and one of those has everything."""
     wanted = plan.clients
-    sets = _replica_sets(story, partition, last_write - CAUGHT_UP_S, end)
+    sets = replica_sets(story, partition, last_write - CAUGHT_UP_S, end)
     missing = set().union(*sets) & unwell
     if not missing:
         return True
@@ -149,7 +149,7 @@ def _is_excused(plan: Plan, story: Story, write: Write) -> bool:
         if harm.kind == "slow" and harm.overlaps(write.sent_at, write.acked_at + NOTICED_S))])
     whole_again = min((at for at in story.whole_at if at > write.acked_at + NOTICED_S),
                       default=math.inf)
-    replicas = _replica_sets(story, (write.topic, write.partition), write.sent_at, whole_again)
+    replicas = replica_sets(story, (write.topic, write.partition), write.sent_at, whole_again)
     followers = set().union(*replicas) - {write.broker}
     # A harmed follower may lack the record until the cluster is whole again. An ISR that needs a
     # follower keeps it, so the cluster can look whole while that is behind.

@@ -17,6 +17,7 @@ MS = 1_000_000  # the model's times are nanoseconds
 SECOND = 1000 * MS
 FIRST_WALL_NS = 1_798_761_600 * SECOND  # a midnight, so that the logs show the time since the start
 LIBRARY = ctypes.CDLL(None)
+WITHOUT_SYNC = {name: value for name, value in os.environ.items() if name == "WITHOUT_SYNC"}
 
 
 def _numbers(names: str) -> list[tuple[str, type]]:
@@ -88,6 +89,11 @@ def await_sync(host: int, timeout_s: float) -> None:
     LIBRARY.world_await_sync(host, ctypes.c_int64(MODEL.now_ns + int(timeout_s * SECOND)))
 
 
+def await_output(host: int, timeout_s: float) -> None:
+    """Returns when a program of this host has just written output."""
+    LIBRARY.world_await_output(host, ctypes.c_int64(MODEL.now_ns + int(timeout_s * SECOND)))
+
+
 def stand_still(real_s: float) -> None:
     """Waits in real time, during which nothing happens in the world."""
     LIBRARY.world_stand_still(ctypes.c_int64(int(real_s * SECOND)))
@@ -107,7 +113,7 @@ class Process:
                  (os.POSIX_SPAWN_OPEN, 1, log, appending, 0o600),
                  (os.POSIX_SPAWN_OPEN, 2, errors or log, appending, 0o600)]
         environment = {"LD_PRELOAD": os.environ["LD_PRELOAD"], "WORLD_PROCESS": str(self.number),
-                       "TZ": "UTC0", **(variables or {})}
+                       "TZ": "UTC0", **WITHOUT_SYNC, **(variables or {})}
         self.pid = os.posix_spawn(words[0], list(words), environment, file_actions=files)
         LIBRARY.world_started(self.number, self.pid)
 

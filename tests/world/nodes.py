@@ -15,13 +15,14 @@ import power
 from clients import NODE_SETTINGS
 from model import MODEL, ROOT, SECOND, Process
 from plan import MILD, Plan, draw_tuning
-from story import Story
+from story import Complaint, Story
 
 BROKER_PORT, QUORUM_PORT, HTTP_PORT = 9092, 10092, 8080
 OPERATOR_HOST = model.HOSTS - 1
 IDS = range(1, OPERATOR_HOST)
 RESTART_S = 1.0  # as a service manager waits
 STOP_S_MAX = 100  # guarantees.md allows 65 s for the leaderships, and operations.md 20 for the logs
+LISTEN_S = 1.0
 COMMANDS = itertools.count()
 
 
@@ -74,7 +75,7 @@ class Node:
     """It runs unless somebody holds it down."""
 
     def __init__(self, number: int, plan: Plan, programs: Programs, story: Story,
-                 place: Place, only_votes: bool) -> None:
+                 place: Place, only_votes: bool, on_loaded: Callable[["Node"], None]) -> None:
         self.id, self.plan, self.programs, self.story = number, plan, programs, story
         self.place, self.at, self.only_votes = place, place.host(number), only_votes
         is_old = plan.released and number <= plan.nodes
@@ -91,6 +92,23 @@ class Node:
             folder.mkdir(parents=True)
         self._configure({})
         self.host.is_off = True
+        self.on_loaded = on_loaded
+        self.log.touch()
+        in_thread(story, functools.partial(self._listen, self.log.stat().st_size))
+
+    def _listen(self, position: int) -> None:
+        """The times in the log are those of the node's clock, which may be wrong."""
+        with self.log.open(errors="replace") as log:
+            log.seek(position)
+            while True:
+                for line in log:
+                    level, _, text = line.rstrip().partition(" ")[2].partition(" ")
+                    if level in ("WARN", "ERROR"):
+                        self.story.complaints.append(
+                            Complaint(self.id, time.monotonic(), level, text))
+                    elif text.startswith("loading: logs loaded"):
+                        self.on_loaded(self)
+                model.await_output(self.at, LISTEN_S)
 
     def _configure(self, changes: dict[str, object]) -> None:
         self.file.write_text(
@@ -184,7 +202,8 @@ class Node:
         self.host.is_off = True
         self.kill()
         for disk, folder in zip(self.host.disks, self.folders):
-            power.cut(folder, model.changes_of(disk), model.KEPT, self.rng)
+            power.cut(folder, model.changes_of(disk), model.KEPT, self.rng,
+                      by_folder=not self.plan.released)
             model.recount(folder)
 
     def stop(self) -> None:
@@ -213,12 +232,15 @@ class Cluster:
         self.nodes: dict[int, Node] = {}
         self.members: list[int] = []  # the brokers
         self.controllers: list[int] = []  # the nodes that only vote
+        # It is called when a node has loaded its logs, and before that fetches.
+        self.on_loaded: Callable[[Node], None] = lambda node: None
 
     def add(self, starts: bool = True, only_votes: bool = False) -> Node:
         """A node that does not start is held down, until its `release`."""
         number = len(self.nodes) + 1
         node = self.nodes[number] = Node(number, self.plan, self.programs, self.story, self.place,
-                                         only_votes or number in self.plan.controllers)
+                                         only_votes or number in self.plan.controllers,
+                                         self.on_loaded)
         self.kin(node).append(number)
         if starts:
             node.release()

@@ -200,6 +200,15 @@ class Drawing:
         return steps + [step._replace(at_s=round(step.at_s + step.lasts_s + uniform(0, 1) ** 3, 3))
                         for step in self.rng.sample(steps, self.rng.randint(0, 2))]
 
+    def outages(self) -> list[Step]:
+        """The power fails again and again, also on nodes that are still starting."""
+        uniform, at_s, steps = self.rng.uniform, 0.0, []
+        for _ in range(self.rng.randint(3, 8)):
+            role = self.rng.choice([0, 1, 2, EVERYBODY])
+            steps.append(self.step("power", role, at_s, uniform(0.01, 0.3)))
+            at_s += uniform(0.3, 2)
+        return steps
+
     def work(self) -> list[Step]:
         """Planned work, beside a mild harm that stays until the work is done."""
         steps = [self.step(self.task(), 1, self.rng.choice([0, 6]))]
@@ -240,12 +249,14 @@ class Drawing:
     def damage(self) -> list[Step]:
         return [self.step(self.harm(DAMAGE), 0, 0, self.rng.uniform(0.1, 3))]
 
-    def act(self) -> Act:
+    def act(self, among: tuple[str, ...] = ()) -> Act:
         weights: dict[Callable[[], list[Step]], int] = {
-            self.lone: 6, self.storm: 6, self.blackout: 2, self.work: 5,
+            self.lone: 6, self.storm: 6, self.blackout: 2, self.outages: 2, self.work: 5,
             self.backlog: 1 * ("thin" in self.harms),
             self.relapse: 1, self.meanwhile: 2, self.everywhere: 1,
             self.damage: 2 * ("rot" in self.harms)}
+        weights = {kind: weight for kind, weight in weights.items()
+                   if kind.__name__ in among or not among}
         kind = self.rng.choices(list(weights), list(weights.values()))[0]
         return Act(kind.__name__, tuple(kind()), self.rng.random())
 
@@ -253,16 +264,19 @@ class Drawing:
 def _one_at_most(act: Act, kinds: tuple[str, ...]) -> Act:
     """Keeps the first step of these kinds. Beyond that, guarantees.md promises nothing."""
     more = [step for step in act.steps if step.kind in kinds][1:]
-    return act._replace(steps=tuple(step for step in act.steps if step not in more))
+    return act._replace(steps=tuple(step._replace(role=max(step.role, 0)) if step.kind in kinds
+                                    else step for step in act.steps if step not in more))
 
 
-def _draw_acts(rng: random.Random, has_released: bool, min_isr: int,
+def _draw_acts(rng: random.Random, has_released: bool, replicas: int, min_isr: int,
                has_write_caching: bool) -> tuple[Act, ...]:
     # Only one copy may be damaged, and it must not be the only one. A failed sync damages a copy,
     # and so does a power cut under write.caching.
     too_much = ("eio", *DAMAGE) if has_write_caching else DAMAGE if min_isr == 1 else ()
     harms = tuple(kind for kind in HARMS if kind not in too_much)
-    acts = [Drawing(rng, harms).act() for _ in range(ACTS - has_released)]
+    # The rules on reports and on progress beside a harm count on a second replica.
+    names = [("outages",), ("outages", "storm", "work")] if replicas == 1 else [()] * ACTS
+    acts = [Drawing(rng, harms).act(among) for among in names[has_released:]]
     if has_released:  # it cannot be mended, so it meets only the harms that it handles well
         before = Drawing(rng, PLAIN)
         some, rest = (Act(kind, (before.step(kind, 0, 0),), 0) for kind in UPGRADES)
@@ -304,6 +318,9 @@ def draw(seed: int) -> Plan:
     plan, rng = draw_usual(seed), random.Random(f"{seed} rare")
     if plan.released:  # it cannot be mended
         return plan
+    if rng.random() < 2 * RARE:  # as most users have it
+        return replace(plan, settings={name: value for name, value in plan.settings.items()
+                                       if name not in SETTINGS})
     plan = replace(plan, settings=plan.settings | draw_rare(rng))
     if rng.random() < RARE:
         plan = replace(plan, settings=plan.settings | KAFKAS_TIMES,
@@ -328,14 +345,16 @@ def draw(seed: int) -> Plan:
 def draw_usual(seed: int) -> Plan:
     rng = random.Random(seed)
     nodes = rng.choice([3, 3, 3, 4, 4, 5])
-    replicas, min_isr = rng.choice([(3, 2), (3, 2), (3, 2), (3, 1), (2, 1), (2, 1), (2, 2)])
+    replicas, min_isr = rng.choice([(3, 2), (3, 2), (3, 2), (3, 1), (2, 1), (2, 2), (1, 1)])
     has_write_caching = (replicas, min_isr) == (3, 2) and rng.random() < 0.15
     released = tuple(rng.sample(range(1, nodes + 1), rng.randint(1, nodes) * (rng.random() < 0.1)))
     kinds = ("idempotent", "acks1", *rng.sample([kind for kind in KINDS
                                                  if kind not in ("idempotent", "acks1")], 2))
-    acts = _draw_acts(rng, bool(released), min_isr, has_write_caching)
+    acts = _draw_acts(rng, bool(released), replicas, min_isr, has_write_caching)
     has_rot = any(step.kind == "rot" for act in acts for step in act.steps)
     settings = {name: rng.choice([values[0], *values]) for name, values in SETTINGS.items()}
+    if replicas == 1 and rng.random() < 0.7:  # so that the power fails beside new segments
+        settings["log.roll.ms"] = 3000
     return Plan(
         seed=seed, nodes=nodes, voters=5 if nodes == 5 and rng.random() < 0.5 else 3,
         disks=rng.choice([1, 1, 2, 3]),

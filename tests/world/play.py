@@ -13,11 +13,13 @@ import time
 from pathlib import Path
 from typing import Any
 
+import complaints
 import judge
 import kinds
 import model
 import truth
 from clients import Clients
+from copies import Copies
 from hardware import HARDWARE
 from harms import Harms, thin_bytes_per_s
 from nodes import BROKER_PORT, IDS, Cluster, Node, Programs, in_thread
@@ -42,6 +44,8 @@ class Play:
         self.clients = Clients(random.Random(f"{plan.seed} clients"),
                                {n: (model.address(n), BROKER_PORT) for n in IDS[:plan.nodes_max]},
                                plan.clients)
+        self.copies = Copies(self.cluster)
+        self.clients.tell_writes(self.copies.on_write)
         self.operator = Operator(self.cluster, self.harms, self.watch, self.clients)
 
     def run(self) -> None:
@@ -71,6 +75,8 @@ class Play:
         findings += self.clients.finish(
             functools.partial(judge.may_be_outdated, self.plan, self.story))
         findings += judge.needless_losses(self.plan, self.story, self.clients.lost_acks1)
+        findings += self.copies.findings()
+        findings += complaints.needless_damage(self.plan, self.story)
         self.story.findings += findings
         if is_whole:
             truth.check_all_well(self.cluster)

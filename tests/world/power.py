@@ -1,7 +1,9 @@
 """What a power cut leaves of a disk. It takes back changes from the list of machine/changes.h.
 
-- Names and cuts of files go through the file system's journal. So they last in their order, up to
-  some point. A sync of a folder covers all up to the last change of that folder.
+- Names and cuts of files go through the file system's journal. So they mostly last in their order,
+  up to some point, and a sync of a folder covers all up to the last change of that folder.
+- Some file systems keep that order only within each folder, and a sync covers no other folder. One
+  cut in three does that. A folder whose name is lost takes its files with it.
 - A sync of a file covers its bytes and its size, but not its name.
 - Of the bytes that no sync covers, any sectors may be missing, and the file may end anywhere.
 - What a failed sync should have written stays in the page cache only. No later sync writes it,
@@ -9,8 +11,9 @@
 """
 import os
 import random
+import shutil
 import struct
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
@@ -31,6 +34,10 @@ class Change(NamedTuple):
     @property
     def is_cut(self) -> bool:
         return self.kind == RESIZE and self.position < self.old_file_size
+
+    def paths(self) -> list[str]:
+        """That of a changed name, and the new one after a rename."""
+        return [os.fsdecode(path) for path in self.payload.split(b"\0")]
 
     def pages(self) -> range:
         return range(self.position // PAGE, (self.position + self.size + PAGE - 1) // PAGE)
@@ -83,10 +90,32 @@ def unsynced(changes: Iterator[Change]) -> Unsynced:
     return Unsynced(names, files, unwritten, safe_until)
 
 
+def _lost_by_folder(changes: list[Change], is_drawn: Callable[[Change], bool]) -> list[Change]:
+    """Returns the changes of names that are drawn and can be lost, the newest first."""
+    lost: list[Change] = []
+    safe_until: dict[int, int] = {}  # by folder; 0 stands for all
+    gone: tuple[str, ...] = ()  # folders that have lost this name for good
+    for change in reversed(changes):
+        if change.kind == SYNC:
+            safe_until[change.inode] = max(change.position, safe_until.get(change.inode, 0))
+        if change.kind < CREATE:
+            continue
+        path, to = change.paths()
+        folders = {change.inode, change.position if change.kind == RENAME else change.inode}
+        if (all(change.at >= safe_until.get(folder, 0) for folder in (0, *folders))
+                and not path.startswith(gone) and not to.startswith(gone) and is_drawn(change)):
+            lost.append(change)
+            continue
+        safe_until |= {folder: max(change.at, safe_until.get(folder, 0)) for folder in folders}
+        if change.kind != CREATE:
+            gone += (f"{path}/",)
+    return lost
+
+
 def _take_back_name(change: Change, kept: Path) -> None:
-    path, to = map(os.fsdecode, change.payload.split(b"\0"))
+    path, to = change.paths()
     if change.kind == CREATE:
-        (os.rmdir if os.path.isdir(path) else os.unlink)(path)
+        shutil.rmtree(path) if os.path.isdir(path) else os.unlink(path)
     elif change.kind == REMOVE and not change.size:
         os.mkdir(path)
     elif change.kind == REMOVE:
@@ -147,23 +176,49 @@ def _tear(fd: int, changes: list[Change], journal_end: int, rng: random.Random) 
     os.ftruncate(fd, rng.choice([size, least, rng.choice(sizes), rng.randint(least, size)]))
 
 
-def cut(folder: Path, changes: bytes, kept: Path, rng: random.Random) -> None:
-    left = unsynced(parse(changes))
-    places = sorted([name.at for name in left.names] + [
-        change.at for file in left.files.values() for change in file
-        if change.is_cut and change.at >= left.safe_until]) + [len(changes)]
-    journal_end = rng.choice([places[0], rng.choice(places), places[-1]])
-    for name in reversed(left.names):
-        if name.at >= journal_end:
-            _take_back_name(name, kept)
+def _apply(folder: Path, left: Unsynced, lost_names: Iterable[Change], kept: Path,
+           tear: Callable[[int, list[Change]], None]) -> None:
+    for name in lost_names:
+        _take_back_name(name, kept)
     for path in sorted(os.path.join(parent, name)
                        for parent, _, names in os.walk(folder) for name in names):
         inode = os.stat(path).st_ino
         if inode not in left.files and inode not in left.unwritten:
             continue
         fd = os.open(path, os.O_RDWR)
-        _tear(fd, left.files.pop(inode, []), journal_end, rng)
+        tear(fd, left.files.pop(inode, []))
         size = os.fstat(fd).st_size
         for write, page in reversed(left.unwritten.pop(inode, [])):
             _restore(fd, write, page * PAGE, min(size, (page + 1) * PAGE))
         os.close(fd)
+
+
+def cut(folder: Path, changes: bytes, kept: Path, rng: random.Random,
+        by_folder: bool = True) -> None:
+    parsed = list(parse(changes))
+    left = unsynced(iter(parsed))
+    places = sorted([name.at for name in left.names] + [
+        change.at for file in left.files.values() for change in file
+        if change.is_cut and change.at >= left.safe_until]) + [len(changes)]
+    journal_end = rng.choice([places[0], rng.choice(places), places[-1]])
+    lost = [name for name in reversed(left.names) if name.at >= journal_end]
+    if by_folder and rng.randrange(3) == 0:
+        share = rng.choice([0.7, 0.95, 1])
+        lost = _lost_by_folder(parsed, lambda _: rng.random() < share)
+    _apply(folder, left, lost, kept, lambda fd, writes: _tear(fd, writes, journal_end, rng))
+
+
+def _take_back_all(fd: int, changes: list[Change]) -> None:
+    for change in reversed(changes):
+        _take_back(fd, change)
+
+
+def lose_all(folder: Path, changes: bytes, kept: Path) -> None:
+    """The cut that leaves the least."""
+    _apply(folder, unsynced(parse(changes)), _lost_by_folder(list(parse(changes)), lambda _: True),
+           kept, _take_back_all)
+
+
+def lose_bytes(folder: Path, changes: bytes, kept: Path) -> None:
+    """The cut that leaves all names, and the least of the files."""
+    _apply(folder, unsynced(parse(changes)), [], kept, _take_back_all)

@@ -17,6 +17,7 @@ class Harm:
     choice: float
     began_at: float
     ended_at: float = math.inf
+    lingers_until: float = 0  # a flipped bit stays until the node has repaired or removed it
 
     def nodes(self) -> tuple[int, ...]:
         """Of a link between two nodes, the cluster may give up either end."""
@@ -32,6 +33,14 @@ class Placement(NamedTuple):
     replicas: tuple[int, ...]
 
 
+class Complaint(NamedTuple):
+    """A warning or an error in a node's log."""
+    node: int
+    at: float
+    level: str
+    text: str  # from the component on
+
+
 @dataclass
 class Story:
     began_at: float = field(default_factory=time.monotonic)
@@ -39,6 +48,7 @@ class Story:
     placements: dict[Partition, list[Placement]] = field(default_factory=dict)
     whole_at: list[float] = field(default_factory=list)  # when all replicas were seen in sync
     regrouped_at: float = math.inf  # when a drain first moved a vote
+    complaints: list[Complaint] = field(default_factory=list)
     lines: list[str] = field(default_factory=list)
     findings: list[Finding] = field(default_factory=list)
     name: str = ""  # of its cluster, if the world has several
@@ -57,6 +67,11 @@ class Story:
 
     def find(self, rule: str, text: str) -> None:
         self.findings.append(Finding(rule, f"at {self.clock(time.monotonic())}, {self.name}{text}"))
+
+    def place(self, partition: Partition, replicas: tuple[int, ...]) -> None:
+        placements = self.placements.setdefault(partition, [])
+        if not placements or set(placements[-1].replicas) != set(replicas):
+            placements.append(Placement(time.monotonic(), replicas))
 
     def present_harms(self) -> list[Harm]:
         return [harm for harm in self.harms if harm.ended_at == math.inf]

@@ -8,7 +8,7 @@ from typing import NamedTuple, TypeVar
 
 from clients.wire import Api, Connection, Lost, Reader, compact_array, compact_string
 from nodes import BROKER_PORT, HTTP_PORT, Cluster
-from story import Partition, Placement
+from story import Partition
 
 METADATA = Api("Metadata", 3, 5)
 DESCRIBE_QUORUM = Api("DescribeQuorum", 55, 0, True)
@@ -113,9 +113,7 @@ class Watch:
             self.views[data] = _read(answer)
         self.latest = self.views[data]
         for name, state in self.latest.partitions.items():
-            placements = self.story.placements.setdefault(name, [])
-            if not placements or set(placements[-1].replicas) != set(state.replicas):
-                placements.append(Placement(time.monotonic(), state.replicas))
+            self.story.place(name, state.replicas)
         return self.latest
 
     def follow(self) -> None:

@@ -42,6 +42,7 @@ class Shared:
         self.doubt = threading.Event()  # set by whoever wants new metadata
         self.silent_until = dict.fromkeys(sorted(brokers), 0.0)
         self.writes: list[Write] = []
+        self.on_write: Callable[[Write, bytes], None] = lambda *_: None  # also gets the batch
         self.findings: list[Finding] = []
         self.counts: Counter[str] = Counter()
         self.dismissals: Container[int] = ()  # with these errors, the cluster sends a client away

@@ -135,6 +135,9 @@ class Clients:
     def start(self) -> None:
         _start(self._writers + self._consumers)
 
+    def tell_writes(self, listener: Callable[[Write, bytes], None]) -> None:
+        self._shared.on_write = listener
+
     def burst(self, nbytes: int) -> None:
         """Writes to the topic `idempotent`, until all is acknowledged or nothing is for a while."""
         partitions, count = self._shared.topics["idempotent"], -(-nbytes // FILLER_BYTES)

@@ -63,7 +63,8 @@ class Writer(Client):
             if error:
                 self.expect(PRODUCE, broker, error, errors.WRITE_AGAIN)
                 raise Refused()
-            records = placed(waiting.pop(0)[0], offset)
+            contents, batch = waiting.pop(0)
+            records = placed(contents, offset)
             write = Write(p.topic, p.index, acks, broker, sent_at, time.monotonic(), offset)
             if acks == ALL:
                 p.promised += records
@@ -72,6 +73,7 @@ class Writer(Client):
                 p.unpromised += [(write, record) for record in records]
             if self.is_timed:
                 self.shared.writes.append(write)
+                self.shared.on_write(write, batch)
             self.count(f"written to {p.topic}", len(records))
             self.failures = 0
 

@@ -12,8 +12,10 @@
 #include <unistd.h>
 
 #include "tests/world/machine/disk.h"
+#include "tests/world/machine/turns.h"
 
 #define DESCRIPTORS_MAX 65536
+#define OUTPUT_OF(host) ((void *)(uintptr_t)(64 + (host)))
 
 static struct descriptor descriptors[DESCRIPTORS_MAX];
 
@@ -34,8 +36,16 @@ ssize_t writev(int fd, const struct iovec *parts, int count)
         return file_write(fd, parts, count, AT_OWN_POSITION);
     if (fd > STDERR_FILENO)
         waits_announce(fd);
+    else if (own_thread != NULL && own_process != 0)
+        turn_wake_all(0, OUTPUT_OF(own_host));
     return count == 1 ? REAL(write)(fd, parts->iov_base, parts->iov_len)
                       : REAL(writev)(fd, parts, count);
+}
+
+/* For the driver. Returns when a program of this host has written output, or at that time. */
+void world_await_output(int host, int64_t until_ns)
+{
+    turn_wait(OUTPUT_OF(host), until_ns);
 }
 
 ssize_t write(int fd, const void *bytes, size_t size)

@@ -38,7 +38,7 @@ def sectors(path):
 model.begin()
 disk, left = model.MODEL.hosts[1].disks[0], []
 disk.notes_changes = True
-for number in range(40):
+for number in range(80):
     folder = model.disk_folder(1, 0) / str(number)
     folder.mkdir(parents=True)
     program = model.Process(1, [sys.executable, "-IS", "-c", PROGRAM, folder], model.ROOT / "log")

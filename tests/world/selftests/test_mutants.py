@@ -36,7 +36,7 @@ def clock_behind(plan):
 def thin_return(plan):
     act = plan.acts[0]
     return (act.name == "backlog" and plan.nodes == plan.clients.replicas
-            and plan.settings["num.replica.fetchers"] == 1
+            and plan.settings.get("num.replica.fetchers") == 1
             and any(step.kind == "thin" and step.choice < 0.05 for step in act.steps))
 
 
@@ -47,7 +47,7 @@ def voter_wiped(plan):
 def journals_lose_power(plan):
     act = plan.acts[0]
     return (act.name == "blackout" and not plan.has_write_caching and plan.clients.replicas == 2
-            and plan.settings["log.journal.after.flushes"] == 1 and plan.disks == 1
+            and plan.settings.get("log.journal.after.flushes") == 1 and plan.disks == 1
             and all(step.kind == "power" and step.at_s == 0 for step in act.steps[:5]))
 
 
@@ -68,9 +68,25 @@ MUTANTS = {  # which seeds suit it, and the rules that it may break
 }
 
 
+def outages(settings):
+    return lambda plan: (plan.acts[0].name == "outages" and plan.clients.replicas == 3
+                         and plan.settings.items() >= settings.items()
+                         and not plan.has_write_caching)
+
+
+# The rules on single replicas see these, although the other replicas cover for them.
+COVERED = {
+    "too-few": ("ACKS_ALL_UNAWAITED", lone("isolate")),
+    "may-lead": ("ACKS_ALL_UNAWAITED", lone("isolate")),
+    "own-copy": ("FLUSH_NAMES", outages({"log.roll.ms": 3000, "log.journal.after.flushes": 256})),
+    "damage": ("RAFT_SNAPSHOT", outages({"controller.quorum.snapshot.entries": 64})),
+}
+
+
 def runner_of(mutant, logs):
+    variable = f"MUTANT={NUMBERS[mutant]}" if mutant in NUMBERS else f"WITHOUT_SYNC={mutant}"
     return runner.Runner(runner.parse([
-        "1", "--binary", os.environ["MILLRACE_MUTANTS"], f"--variable=MUTANT={NUMBERS[mutant]}",
+        "1", "--binary", os.environ["MILLRACE_MUTANTS"], f"--variable={variable}",
         f"--logs={logs}"]))
 
 
@@ -80,16 +96,24 @@ def seeds(suits):
     return itertools.islice(plans, SEEDS_MAX)
 
 
-@pytest.mark.parametrize("mutant", MUTANTS)
-def test_a_mutant_is_found(mutant, tmp_path):
-    suits, rules = MUTANTS[mutant]
-    run = runner_of(mutant, tmp_path)
+def search(mutant, suits, rules, logs):
+    run = runner_of(mutant, logs)
     for plan in seeds(suits):
         result = run.play(plan.seed, [step.number for step in plan.acts[0].steps])
         print(run.report(result))
         if rules & set(result.rules()):
             return
     pytest.fail(f"none of {SEEDS_MAX} seeds broke one of the rules {rules}")
+
+
+@pytest.mark.parametrize("mutant", MUTANTS)
+def test_a_mutant_is_found(mutant, tmp_path):
+    search(mutant, *MUTANTS[mutant], tmp_path)
+
+
+@pytest.mark.parametrize("rule", COVERED)
+def test_a_fault_of_one_replica_is_found(rule, tmp_path):
+    search(*COVERED[rule], {rule}, tmp_path)
 
 
 def test_a_false_probe_is_found_beside_a_link_that_works_one_way(tmp_path: pathlib.Path) -> None:

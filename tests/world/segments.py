@@ -1,0 +1,89 @@
+"""Finds batches in a node's files. It knows Kafka's format, and nothing of the journal's."""
+import mmap
+import os
+import struct
+import zlib
+from collections.abc import Iterable, Iterator
+from pathlib import Path
+from typing import NamedTuple
+
+FRAME = struct.Struct(">qi4xb")  # a batch's first offset, the size of its rest, and its version
+LENGTH_END = 12
+PRODUCER = slice(43, 61)  # its producer id, epoch, sequence and count, which no broker changes
+PAGE_BYTES = 4096
+
+
+class Spot(NamedTuple):
+    file: str
+    position: int
+    offset: int
+    producer: bytes = b""
+
+
+def _batches(file: str, position: int) -> Iterator[tuple[Spot, int]]:
+    """Yields each batch from this position on, with a checksum of all its bytes."""
+    with open(file, "rb", buffering=0) as opened:
+        while len(frame := os.pread(opened.fileno(), FRAME.size, position)) == FRAME.size:
+            offset, size, magic = FRAME.unpack(frame)
+            if not 0 < size < 1 << 24 or magic != 2:
+                return
+            data = os.pread(opened.fileno(), LENGTH_END + size, position)
+            yield Spot(file, position, offset, data[PRODUCER]), zlib.crc32(data)
+            position += LENGTH_END + size
+
+
+def _hits(file: str, wanted: bytes, start: int) -> Iterator[int]:
+    with open(file, "rb") as opened, mmap.mmap(opened.fileno(), 0, prot=mmap.PROT_READ) as data:
+        for position, end in (start, len(data)), (0, start + len(wanted)):
+            while (position := data.find(wanted, position + 1, end)) >= 0:
+                yield position
+
+
+class Segments:
+    """One node's replica of one partition."""
+
+    def __init__(self, log_dirs: list[str], partition: str) -> None:
+        self.log_dirs, self.partition = log_dirs, partition
+        self.last = Spot("", 0, 0)  # the next look is mostly for the batch after it
+        self.last_hit = 0
+
+    def _entries(self) -> Iterator[os.DirEntry[str]]:
+        for log_dir in filter(os.path.isdir, self.log_dirs):
+            yield from sorted(os.scandir(log_dir), key=lambda entry: entry.name)
+
+    def _files(self) -> Iterator[list[str]]:
+        """While a move between disks ends, only the copy may be there."""
+        for entry in self._entries():
+            if entry.name == self.partition or entry.name.endswith("-future") \
+                    and entry.name.startswith(f"{self.partition}."):
+                yield [f"{entry.path}/{name}" for name in sorted(os.listdir(entry))
+                       if name.endswith(".log")]
+
+    def all(self) -> set[tuple[int, int]]:
+        """Returns the first offset and the checksum of each batch in the segments."""
+        return {(spot.offset, checksum) for files in self._files() for file in files
+                for spot, checksum in _batches(file, 0)}
+
+    def checksums(self, offset: int, producer: bytes) -> Iterator[int]:
+        """Yields those of the copies of this batch: in the segments, and then in the large files
+        beside them, such as a journal."""
+        if self.last.offset <= offset and os.path.exists(self.last.file):
+            yield from self._search([self.last], offset, producer)
+        for files in self._files():
+            firsts = [Spot(file, 0, 0) for file in files if int(Path(file).stem) <= offset]
+            yield from self._search(firsts[-1:], offset, producer)
+        for entry in self._entries():
+            if entry.is_file() and entry.stat().st_size > PAGE_BYTES and entry.stat().st_blocks:
+                for hit in _hits(entry.path, producer, self.last_hit):
+                    spot, checksum = next(_batches(entry.path, max(hit - PRODUCER.start, 0)),
+                                          (None, 0))
+                    if spot and spot.offset == offset:
+                        self.last_hit = hit
+                        yield checksum
+
+    def _search(self, starts: Iterable[Spot], offset: int, producer: bytes) -> Iterator[int]:
+        for start in starts:
+            for spot, checksum in _batches(start.file, start.position):
+                if (spot.offset, spot.producer) == (offset, producer):
+                    self.last = spot
+                    yield checksum
