@@ -28,7 +28,7 @@ add_test(NAME plan COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/
 set_tests_properties(plan PROPERTIES LABELS tidy TIMEOUT 300)
 
 foreach(part schema formats sim fuzz log bench power tidy docker package tools clients frameworks
-        cluster txn store upgrade chaos harms world console kubernetes examples)
+        cluster txn store upgrade chaos harms world syncs console kubernetes examples)
   if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${part}/CMakeLists.txt)
     add_subdirectory(${part})
   endif()
