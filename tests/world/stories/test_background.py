@@ -284,6 +284,9 @@ def test_a_quiet_topic_hardly_waits_and_the_work_gets_done(make_cluster, kind, m
     disks = [cluster.disk(NODE, disk) for disk in range(work.disks)]
     for disk in disks:
         disk.frees_bytes_per_s, disk.dirty_bytes_max = FREES_BYTES_PER_S, work.dirty_bytes_max
+    # The world stops a thread for up to 3 ms at some of its locks, and 1000 partitions take many.
+    # Those stops would count as waits for the disk.
+    MODEL.preempts_one_in = 0
     quiet.start()
     time.sleep(2)
     watch = Watch(disks, work.needs.split())
