@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "coord/controller/controller.h"
+#include "coord/controller/recall.h"
 #include "coord/image/image_internal.h"
 #include "coord/image/level.h"
 #include "proto/base/backoff.h"
@@ -43,12 +44,24 @@ struct watched {
     int64_t milder_ms;           /* it does not become milder before */
     uint64_t folders;            /* those that are meant; 0: the whole broker, or none */
     int64_t demote_ms, fence_ms; /* such a command is not proposed before */
+    struct recall recall;
+    /* A demotion that replaces leaders is proposed until an image shows it, because only then is it
+     * known to have no later effect. DEMOTION_NONE: none. Its texts are owned. */
+    struct image_demotion proposed;
 
     int64_t returns_ms[HEALTH_FOLDER_BITS]; /* a demotion does not spare that folder before */
 };
 
+static void proposed_forget(struct watched *w)
+{
+    slice_free(w->proposed.cause);
+    slice_free(w->proposed.partitions);
+    w->proposed = (struct image_demotion){0};
+}
+
 static void watched_free(struct watched *w)
 {
+    proposed_forget(w);
     arena_deinit(&w->arena);
     free(w);
 }
@@ -116,6 +129,8 @@ static struct watched *watched_get(struct demotions *d, const struct image *img,
     w->epoch = b->epoch;
     w->heard_ms = w->inactive_ms = d->began_ms;
     w->leased_ms = LONG_AGO_MS;
+    if (b->demotion.kind != DEMOTION_NONE) /* the former controller may have recalled its lease */
+        w->recall.roles_index = img->index;
     watched_begin(d, w, img, report, now_ms);
     arena_init(&w->arena, 0);
     vec_push(&d->brokers, w);
@@ -125,6 +140,37 @@ static struct watched *watched_get(struct demotions *d, const struct image *img,
 static bool is_heard(const struct demotions *d, const struct watched *w, int64_t now_ms)
 {
     return now_ms - w->heard_ms < d->session_timeout_ms;
+}
+
+static struct watched *watched_find(const struct demotions *d, int32_t node_id)
+{
+    for (size_t i = d->brokers.count; i-- > 0;)
+        if (d->brokers.items[i]->seen.node_id == node_id)
+            return d->brokers.items[i];
+    return NULL;
+}
+
+/* The brokers that were heard lately. The caller frees `brokers`. */
+static struct health_view view_new(const struct demotions *d, const struct image *img,
+                                   int64_t now_ms)
+{
+    VEC(struct health_broker) heard = {0};
+    FOR_EACH (w, d->brokers.items, d->brokers.count) {
+        struct health_broker *seen = &(*w)->seen;
+        seen->demoted = broker_demotion(img, seen->node_id);
+        if (is_heard(d, *w, now_ms) && image_find_registration(img, seen->node_id, (*w)->epoch))
+            vec_push(&heard, *seen);
+    }
+    return (struct health_view){heard.items, (int)heard.count,
+                                health_stall_ms(d->session_timeout_ms), d->judges_slowness};
+}
+
+static const struct health_broker *view_find(const struct health_view *view, int32_t node_id)
+{
+    FOR_EACH (seen, view->brokers, view->count)
+        if (seen->node_id == node_id)
+            return seen;
+    return NULL;
 }
 
 /* Returns for how long it has stood still. */
@@ -171,13 +217,40 @@ static int64_t lease_renew(struct watched *w, const struct image *img, const str
 {
     bool relieved = broker_is_relieved(img, b->node_id);
     w->relieved_index = relieved ? MIN(w->relieved_index, img->index) : NOT_RELIEVED;
-    if (w->stale)
+    if (w->stale || recall_withholds_lease(&w->recall, w->roles.index))
         return MEASURED_MAX;
     if (!relieved || w->roles.index >= w->relieved_index)
         w->leased_ms = now_ms;
     else if (demotion_is_abrupt(img, &b->demotion))
         return MEASURED_MAX;
     return now_ms - w->leased_ms;
+}
+
+/* The last lease may be one of the former controller. */
+static int64_t lease_end_ms(const struct demotions *d, const struct watched *w)
+{
+    return MAX(w->leased_ms, d->began_ms) + d->lease_ms;
+}
+
+/* Returns whether the lease is gone. */
+static bool lease_recall(const struct demotions *d, struct watched *w, enum recall_cause cause,
+                         int64_t now_ms)
+{
+    recall_begin(&w->recall, cause, now_ms);
+    return w->recall.is_confirmed || now_ms >= lease_end_ms(d, w);
+}
+
+/* Whether the next tick will find that it fails over. A recall in the answer to this report saves
+ * the wait for its next hello. */
+static bool begins_to_fail_over(const struct demotions *d, const struct image *img,
+                                const struct image_broker *b, int64_t now_ms)
+{
+    if (!d->suspect || b->demotion.fails_over || b->shutting_down)
+        return false;
+    struct health_view view = view_new(d, img, now_ms);
+    bool fails_over = health_judge(&view, view_find(&view, b->node_id)).fails_over;
+    free(view.brokers);
+    return fails_over;
 }
 
 struct health_advice demotions_hear(struct demotions *d, const struct image *img,
@@ -199,19 +272,36 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
     w->seen.log_behind_ms =
         progress_note(&w->log, report->log_index, report->committed_index, now_ms);
     w->seen.roles_behind_ms = progress_note(&w->roles, report->roles_index, img->index, now_ms);
+    recall_hear(&w->recall, report->recall);
+    if (now_ms >= w->demote_ms && begins_to_fail_over(d, img, b, now_ms))
+        recall_begin(&w->recall, RECALL_DEMOTION, now_ms);
     return (struct health_advice){.measure = d->suspect,
                                   .folders = w->folders,
                                   .pauses = w->pauses,
                                   .stale = w->stale,
-                                  .lease_age_ms = lease_renew(w, img, b, now_ms)};
+                                  .lease_age_ms = lease_renew(w, img, b, now_ms),
+                                  .recall = w->recall.number};
 }
 
 int64_t demotions_silent_ms(const struct demotions *d, int32_t node_id, int64_t now_ms)
 {
-    FOR_EACH (w, d->brokers.items, d->brokers.count)
-        if ((*w)->seen.node_id == node_id)
-            return MAX(now_ms - (*w)->heard_ms, health_still_ms(&(*w)->seen, (*w)->folders));
-    return now_ms - d->began_ms;
+    const struct watched *w = watched_find(d, node_id);
+    if (w == NULL)
+        return now_ms - d->began_ms;
+    return MAX(now_ms - w->heard_ms, health_still_ms(&w->seen, w->folders));
+}
+
+bool demotions_recall(struct demotions *d, int32_t node_id, int64_t now_ms)
+{
+    struct watched *w = watched_find(d, node_id);
+    return w == NULL || lease_recall(d, w, RECALL_OVERDUE, now_ms);
+}
+
+void demotions_recall_end(struct demotions *d, const struct image *img, int32_t node_id)
+{
+    struct watched *w = watched_find(d, node_id);
+    if (w != NULL)
+        recall_end(&w->recall, RECALL_OVERDUE, img->index);
 }
 
 /* --- Commands --- */
@@ -278,17 +368,41 @@ static bool is_same(const struct image_demotion *a, const struct image_demotion 
            slice_same(a->partitions, b->partitions);
 }
 
-/* Returns whether the broker's demotion ends. */
-static bool verdict_follow(const struct demotions *d, struct watched *w,
-                           const struct image_broker *b, const struct health_verdict *v,
-                           int64_t now_ms, struct controller_effects *fx)
+/* A leader that knows that it fails over tells no ends (partition_state.fails_over). */
+static bool surprises_leaders(const struct image_demotion *next, const struct image_demotion *has)
 {
+    bool knows = has->fails_over &&
+                 (slice_is_null(has->partitions) || slice_same(has->partitions, next->partitions));
+    return next->fails_over && !knows;
+}
+
+/* Returns whether the broker's demotion ends. */
+static bool verdict_follow(const struct demotions *d, struct watched *w, const struct image *img,
+                           const struct health_verdict *v, int64_t now_ms,
+                           struct controller_effects *fx)
+{
+    const struct image_broker *b = image_find_broker(img, w->seen.node_id);
+    if (is_same(&w->proposed, &b->demotion))
+        proposed_forget(w);
     w->folders = folders_meant(d, w, v, now_ms);
     if ((w->folders & ~w->listed) != 0)
         return false; /* its next report lists the partitions in these folders */
     struct demote_broker c = {{b->node_id, b->epoch}, demotion_due(d, w, b->demotion, v, now_ms)};
+    bool is_repeated = w->proposed.kind != DEMOTION_NONE;
+    if (is_repeated)
+        c.demotion = w->proposed;
+    bool surprises = surprises_leaders(&c.demotion, &b->demotion);
+    if (!is_repeated && (!surprises || now_ms < w->demote_ms))
+        recall_end(&w->recall, RECALL_DEMOTION, img->index);
     if (is_same(&c.demotion, &b->demotion) || now_ms < w->demote_ms)
         return false;
+    if (surprises && !is_repeated) {
+        if (!lease_recall(d, w, RECALL_DEMOTION, now_ms))
+            return false;
+        w->proposed = c.demotion;
+        w->proposed.cause = slice_dup(c.demotion.cause);
+        w->proposed.partitions = slice_dup(c.demotion.partitions);
+    }
     w->demote_ms = now_ms + REPEAT_MS;
     command_encode_demote_broker(controller_effects_add(fx), &c);
     if (c.demotion.kind == DEMOTION_NONE) {
@@ -303,13 +417,12 @@ static bool verdict_follow(const struct demotions *d, struct watched *w,
 }
 
 /* All rely on it that a fenced broker has no lease. The answer that ends the lease may get lost, so
- * the fence waits until the last one has run out. That may be one of the former controller. */
+ * the fence waits until the last one has run out. */
 static void stale_fence(struct demotions *d, struct watched *w, const struct image_broker *b,
                         const struct health_verdict *v, int64_t now_ms)
 {
-    int64_t lease_end_ms = MAX(w->leased_ms, d->began_ms) + d->lease_ms;
     w->stale = v->stale;
-    if (!v->stale || b->fenced || now_ms < MAX(w->fence_ms, lease_end_ms))
+    if (!v->stale || b->fenced || now_ms < MAX(w->fence_ms, lease_end_ms(d, w)))
         return;
     w->fence_ms = now_ms + REPEAT_MS;
     LOG_WARN("fencing a broker", "node_id=%d reason=stale_metadata cause=\"%s\"", b->node_id,
@@ -332,32 +445,20 @@ static void replaced_drop(struct demotions *d, const struct image *img)
 bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms,
                     struct controller_effects *fx)
 {
-    VEC(struct health_broker) heard = {0};
-    VEC(struct watched *) judged = {0}; /* in the same order */
     replaced_drop(d, img);
-    FOR_EACH (w, d->brokers.items, d->brokers.count) {
-        struct health_broker *seen = &(*w)->seen;
-        seen->demoted = broker_demotion(img, seen->node_id);
-        if (is_heard(d, *w, now_ms)) {
-            vec_push(&heard, *seen);
-            vec_push(&judged, *w);
-        }
-    }
-    struct health_view view = {heard.items, (int)heard.count,
-                               health_stall_ms(d->session_timeout_ms), d->judges_slowness};
+    struct health_view view = view_new(d, img, now_ms);
     bool ends = false;
     d->suspect = false;
     vec_clear(&d->to_fence);
-    FOR_EACH (seen, heard.items, heard.count) {
+    FOR_EACH (seen, view.brokers, view.count) {
         const struct image_broker *b = image_find_broker(img, seen->node_id);
-        struct watched *w = judged.items[seen - heard.items];
+        struct watched *w = watched_find(d, seen->node_id);
         struct health_verdict verdict = judge(w, &view, seen, now_ms);
         verdict.fails_over &= level_of(img) >= LEVEL_MILD_DEMOTIONS;
         d->suspect |= verdict.suspect;
-        ends |= verdict_follow(d, w, b, &verdict, now_ms, fx);
+        ends |= verdict_follow(d, w, img, &verdict, now_ms, fx);
         stale_fence(d, w, b, &verdict, now_ms);
     }
-    vec_deinit(&heard);
-    vec_deinit(&judged);
+    free(view.brokers);
     return ends;
 }

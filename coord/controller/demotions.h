@@ -32,6 +32,7 @@ struct health_report {
     uint64_t listed;         /* health_advice.folders of an earlier answer */
     struct slice partitions; /* in these folders, as image_demotion.partitions */
     struct health_stood stood;
+    int64_t recall; /* health_advice.recall of the last answer that it has got */
 };
 
 /* What the answer says. */
@@ -41,6 +42,7 @@ struct health_advice {
     bool pauses;          /* the copying of replicas that no write waits for */
     bool stale;           /* it is about to be fenced, and shall act as if it were */
     int64_t lease_age_ms; /* so much of its lease has passed; see broker_is_relieved() */
+    int64_t recall;       /* see recall.h; 0: none */
 };
 
 struct controller_effects;
@@ -65,6 +67,10 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
 /* For how long a broker has not been heard, or one of its folders has stood still. A folder that is
  * demoted alone does not count. */
 int64_t demotions_silent_ms(const struct demotions *d, int32_t node_id, int64_t now_ms);
+/* Recalls the lease of a leader whose handover is overdue. Returns whether that lease is gone. */
+bool demotions_recall(struct demotions *d, int32_t node_id, int64_t now_ms);
+/* In this image, the broker has no overdue handover. */
+void demotions_recall_end(struct demotions *d, const struct image *img, int32_t node_id);
 /* Proposes DEMOTE_BROKER, and fills `to_fence` anew. Returns whether a demotion ends. */
 bool demotions_tick(struct demotions *d, const struct image *img, int64_t now_ms,
                     struct controller_effects *fx);

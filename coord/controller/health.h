@@ -72,7 +72,7 @@ struct health_broker {
 
 /* The brokers that were heard lately. */
 struct health_view {
-    const struct health_broker *brokers;
+    struct health_broker *brokers;
     int count;
     int64_t stall_ms; /* what stands still for so long is broken */
     bool judges_slowness;

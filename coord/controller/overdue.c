@@ -15,6 +15,7 @@ struct key {
 struct waits {
     int64_t since_ms;   /* when the handover was first seen */
     int64_t follows_ms; /* the same, or when its successor was last silent */
+    bool is_overdue;    /* it stays so, because a proposed command cannot be taken back */
 };
 
 void overdue_deinit(struct overdue *o)
@@ -65,12 +66,13 @@ static bool is_overdue(const struct image *img, const struct image_topic *t, int
     return true;
 }
 
-void overdue_tick(struct overdue *o, const struct image *img, const struct demotions *d,
-                  int64_t now_ms, struct controller_effects *fx)
+void overdue_tick(struct overdue *o, const struct image *img, struct demotions *d, int64_t now_ms,
+                  struct controller_effects *fx)
 {
     if (now_ms < o->looked_ms + OVERDUE_LOOK_MS || (o->index == img->index && o->since.count == 0))
         return;
     struct overdue next = {.looked_ms = now_ms, .index = img->index};
+    struct map late = {0}; /* leaders, by their ids */
     FOR_EACH (t, img->topics, img->topics_count)
         for (int32_t i = 0; i < (*t)->partitions_count; i++) {
             int32_t successor = (*t)->partitions[i].successor;
@@ -79,13 +81,22 @@ void overdue_tick(struct overdue *o, const struct image *img, const struct demot
             struct key key = {(*t)->id, i, (*t)->partitions[i].partition_epoch};
             const struct waits *known = map_find(&o->since, MAP_KEY(key));
             struct waits *waits = mem_alloc(sizeof(*waits));
-            *waits = known != NULL ? *known : (struct waits){now_ms, now_ms};
+            *waits = known != NULL ? *known : (struct waits){now_ms, now_ms, false};
             if (demotions_silent_ms(d, successor, now_ms) >= OVERDUE_SUCCESSOR_MS)
                 waits->follows_ms = now_ms;
             map_put(&next.since, MAP_KEY(key), waits);
-            if (is_overdue(img, *t, i, *waits, now_ms))
+            waits->is_overdue |= is_overdue(img, *t, i, *waits, now_ms);
+            if (!waits->is_overdue)
+                continue;
+            int32_t leader = (*t)->partitions[i].leader;
+            map_put(&late, MAP_KEY(leader), waits);
+            if (demotions_recall(d, leader, now_ms))
                 end(img, *t, i, fx);
         }
+    FOR_EACH (b, img->brokers, img->brokers_count)
+        if (map_find(&late, MAP_KEY((*b)->node_id)) == NULL)
+            demotions_recall_end(d, img, (*b)->node_id);
+    map_deinit(&late);
     overdue_deinit(o);
     *o = next;
 }

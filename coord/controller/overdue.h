@@ -24,7 +24,7 @@ struct overdue {
 
 /* Afterwards it is all zero. */
 void overdue_deinit(struct overdue *o);
-void overdue_tick(struct overdue *o, const struct image *img, const struct demotions *d,
-                  int64_t now_ms, struct controller_effects *fx);
+void overdue_tick(struct overdue *o, const struct image *img, struct demotions *d, int64_t now_ms,
+                  struct controller_effects *fx);
 /* This node was not the active controller for away_ms. */
 void overdue_postpone(struct overdue *o, int64_t away_ms);

@@ -49,6 +49,7 @@ request
   listed_partitions    bytes       tag=34
   stood_ms             int64       tag=35
   call_stood_ms        int64       tag=36
+  recall               int64       tag=37  # of the last answer (coord/controller/recall.h)
 
 response
   error_code       int16
@@ -71,3 +72,4 @@ response
   pauses_copying   bool   tag=32
   common_index     int64  tag=33 default=-1
   term             int64  tag=34 default=-1  # of the controller; only in answer to votes_in
+  recall           int64  tag=35

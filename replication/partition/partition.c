@@ -128,6 +128,8 @@ enum error_code partition_apply(struct partition *p, const struct partition_stat
         return ERR_NONE;
     if (!newer && !p->mirror.unready) {
         p->state.absent = state->absent;
+        p->state.fails_over = state->fails_over;
+        p->state.has_eligible = state->has_eligible;
         p->state.mirror = state->mirror;
         p->state.mirror.commits = SLICE_NULL;
         if (state->successor.named && !p->state.successor.named) { /* it was put off */
@@ -447,12 +449,14 @@ static bool gap_is_believed(const struct partition *p, int64_t offset)
 }
 
 /* A leader that has let go learns of its successor only with the metadata, which may be seconds
- * later if its disk is slow. The successor may have committed more by then. */
+ * later if its disk is slow. The successor may have committed more by then. The same holds for one
+ * that is replaced as soon as another replica is better. */
 static bool knows_committed_end(const struct partition *p)
 {
     bool has_let_go = (p->state.successor.named && p->proposed) ||
                       (p->leaving && p->handover.missing == 0 && p->state.isr_count > 1);
-    return partition_watermark_is_known(p) && !has_let_go;
+    bool has_rival = p->state.isr_count > 1 || p->state.has_eligible || p->proposed;
+    return partition_watermark_is_known(p) && !has_let_go && !(p->state.fails_over && has_rival);
 }
 
 /* A follower in the ISR has all that is committed, and hears of the commit a moment later. */

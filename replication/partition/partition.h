@@ -89,6 +89,10 @@ struct partition_state {
     /* Bit i is set when replicas[i] is offline, or when its broker is fenced or shutting down.
      * These bits may change while both epochs stay the same. */
     uint32_t absent;
+    /* This node is demoted so that a better replica replaces it without a handover. This and the
+     * next may change likewise. */
+    bool fails_over;
+    bool has_eligible; /* the ELR is not empty */
     struct partition_successor successor;
     struct partition_undeleted undeleted;
     struct partition_tier tier;        /* it changes while both epochs stay the same */

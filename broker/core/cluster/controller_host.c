@@ -309,6 +309,7 @@ void controller_host_answer(struct controller_host *h, const struct broker_hello
     out->measure = answer.advice.measure;
     out->pauses_copying = answer.advice.pauses;
     out->sick_folders = (int64_t)answer.advice.folders;
+    out->recall = answer.advice.recall;
     out->leader_id = status.leader_id; /* older brokers read it */
     int64_t lease_ms =
         controller_lease_ms(config_number(h->parts.config, CONFIG_SESSION_TIMEOUT_MS),

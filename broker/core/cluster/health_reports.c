@@ -132,6 +132,7 @@ void health_reports_send(struct health_reports *h, struct arena *arena,
     struct buffer list = {0};
     quorum_status(h->parts->quorum, &status);
     in->log_index = status.applied_index;
+    in->recall = h->advice.recall;
     in->stood_ms = h->stood.longest.syncs_ms;
     in->call_stood_ms = h->stood.longest.call_ms;
     in->folders_count = folders_count(h);
@@ -161,8 +162,9 @@ void health_reports_send(struct health_reports *h, struct arena *arena,
 bool health_reports_take(struct health_reports *h, const struct broker_hello_response *r)
 {
     h->stale = r->fenced && r->lease_ms == 0;
-    bool changed = h->advice.folders != (uint64_t)r->sick_folders;
-    h->advice = (struct health_advice){.measure = r->measure, .folders = (uint64_t)r->sick_folders};
+    bool changed = h->advice.folders != (uint64_t)r->sick_folders || h->advice.recall != r->recall;
+    h->advice = (struct health_advice){
+        .measure = r->measure, .folders = (uint64_t)r->sick_folders, .recall = r->recall};
     replica_throttle_pause(h->parts->throttle, r->pauses_copying);
     replicas_yield(h->parts->replicas, r->pauses_copying);
     for (int i = 0; i < folders_count(h); i++)
@@ -178,6 +180,7 @@ struct health_report health_reports_read(const struct broker_hello_request *in,
                               .roles_index = in->applied_index,
                               .committed_index = committed_index,
                               .stood = {in->stood_ms, in->call_stood_ms},
+                              .recall = in->recall,
                               .listed = (uint64_t)in->listed_folders,
                               .partitions = in->listed_partitions};
     r.folders = arena_need(arena, sizeof(*r.folders) * (size_t)MAX(in->folders_count, 0));

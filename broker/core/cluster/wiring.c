@@ -181,6 +181,8 @@ static void topic_apply(struct wiring *w, const struct image *img, const struct 
         if (state.successor.named && map_find(&w->put_off, MAP_KEY(key)) != NULL)
             state.successor = (struct partition_successor){.node_id = -1};
         state.absent = partition_absent(img, topic, i);
+        state.fails_over = demotion_fails_over(img, topic->id, i, self);
+        state.has_eligible = p->elr_count > 0;
         state.mirror = mirroring_of(img, topic, i, wall_ms);
         state.undeleted =
             (struct partition_undeleted){.was_deleted = undeleted, .wall_ms = wall_ms};

@@ -545,3 +545,28 @@ LOG_TEST(a_stream_under_a_steady_load_keeps_its_follower_in_sync)
     assert_int_equal(fx.proposal.isr[1], 3);
     partition_free(p);
 }
+
+LOG_TEST(a_leader_that_fails_over_tells_its_end_only_while_no_other_replica_could_lead)
+{
+    struct partition *p = partition_open(1);
+    struct partition_effects fx = {0};
+    struct partition_state s = state_of(1, 3, 1, 1);
+    s.fails_over = true;
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    assert_int_equal(end_told(p), ERR_NONE);
+    s.has_eligible = true;
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    assert_int_equal(end_told(p), ERR_OFFSET_NOT_AVAILABLE);
+    s.has_eligible = false;
+    assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+    assert_int_equal(fetched(p, 2, 3, 0, &fx), ERR_NONE);
+    assert_true(fx.propose);
+    assert_int_equal(end_told(p), ERR_OFFSET_NOT_AVAILABLE);
+    s = state_of(1, 3, 2, 2);
+    for (int fails_over = 1; fails_over >= 0; fails_over--) {
+        s.fails_over = fails_over;
+        assert_int_equal(partition_apply(p, &s, 1, &fx), ERR_NONE);
+        assert_int_equal(end_told(p), fails_over ? ERR_OFFSET_NOT_AVAILABLE : ERR_NONE);
+    }
+    partition_free(p);
+}

@@ -17,6 +17,7 @@ struct harm {
     int64_t large_ms; /* since when one call lasts, while other syncs end */
     int64_t lacked;   /* entries of the metadata log, although it applies some */
     bool full, stale, two_folders, third_folder, second_full, silent;
+    bool is_older; /* its software knows no recalls */
     struct health_advice advice;
 };
 
@@ -31,7 +32,7 @@ struct world {
     bool loses_commands;
 };
 
-static inline void report(struct world *w, int32_t id)
+static inline void report_once(struct world *w, int32_t id)
 {
     struct harm *h = &w->of[id];
     int64_t hung_ms = h->hung_ms != 0 ? w->now_ms - h->hung_ms : 0;
@@ -59,10 +60,20 @@ static inline void report(struct world *w, int32_t id)
                               w->k.index,
                               h->advice.folders,
                               buffer_slice(&list),
-                              w->stood[id].longest};
+                              w->stood[id].longest,
+                              h->is_older ? 0 : h->advice.recall};
     const struct image *img = kit_image(&w->k);
     h->advice = demotions_hear(&w->d, img, image_find_broker(img, id), &r, w->now_ms);
     buffer_deinit(&list);
+}
+
+/* A broker answers a recall at once. */
+static inline void report(struct world *w, int32_t id)
+{
+    int64_t recall = w->of[id].advice.recall;
+    report_once(w, id);
+    if (w->of[id].advice.recall != recall)
+        report_once(w, id);
 }
 
 static inline void pass(struct world *w, int64_t ms)

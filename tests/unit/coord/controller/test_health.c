@@ -173,7 +173,7 @@ KIT_TEST(a_broker_with_a_full_folder_is_failed_over_only_for_a_hang_of_its_own)
         demotions_begin(&w->d, w->now_ms);
     }
     w->of[2].hung_ms = w->of[3].hung_ms = 0;
-    pass(w, 2000);
+    pass(w, 2000 + STEP_MS);
     assert_true(broker(w, 1)->demotion.fails_over);
     assert_int_equal(demotion_of(kit_image(&w->k), kit_uuid('T', 1), 1, 1), DEMOTION_STUCK);
 }
@@ -471,7 +471,7 @@ KIT_TEST(slowness_has_to_last_also_beside_a_folder_that_hangs)
     }
     assert_int_equal(w->commands, 1);
     w->of[1].second_sync_us = 500000;
-    pass(w, 3000);
+    pass(w, 3000 + STEP_MS);
     assert_int_equal(of_other_folder(w), DEMOTION_STUCK);
 }
 
@@ -492,9 +492,9 @@ KIT_TEST(the_wait_of_one_folder_puts_off_no_demotion_of_the_others)
     assert_string_equal(after(w, 3000), "stuck,,");
     w->of[1].full = false;
     w->of[2].cut_ms[1] = w->of[3].cut_ms[1] = w->now_ms;
-    pass(w, 2000);
+    pass(w, 2000 + STEP_MS);
     assert_true(demotion_fails_over(kit_image(&w->k), kit_uuid('T', 1), 1, 1));
-    assert_string_equal(after(w, DEMOTION_WAIT_MS - 2000), "unreached,,");
+    assert_string_equal(after(w, DEMOTION_WAIT_MS - 2000 - STEP_MS), "unreached,,");
 }
 
 KIT_TEST(each_folder_waits_before_it_returns_also_with_a_new_controller)
@@ -596,7 +596,7 @@ KIT_TEST(a_broker_that_applies_no_metadata_is_fenced_when_its_last_lease_has_end
     struct world *w = *state;
     w->of[3].stale = true;
     assert_string_equal(after(w, 2250), ",,stuck");
-    for (int64_t ms = 0; ms < w->d.lease_ms; ms += STEP_MS) {
+    for (int64_t ms = STEP_MS; ms < w->d.lease_ms; ms += STEP_MS) {
         assert_false(broker(w, 3)->fenced);
         pass(w, STEP_MS);
         assert_true(w->of[3].advice.stale && w->of[3].advice.lease_age_ms >= w->d.lease_ms);

@@ -79,3 +79,45 @@ KIT_TEST(the_next_process_of_a_stale_broker_gets_a_lease_at_once)
     report(w, 3); /* before the next tick */
     assert_int_equal(w->of[3].advice.lease_age_ms, 0);
 }
+
+/* --- Recalls --- */
+
+KIT_TEST(a_broker_that_fails_over_has_no_lease_until_it_knows_that)
+{
+    struct world *w = *state;
+    w->of[2].hung_ms = w->now_ms;
+    assert_string_equal(after(w, 2000 - STEP_MS), ",,");
+    assert_false(has_no_lease(w, 2));
+    assert_string_equal(after(w, STEP_MS), ",stuck,");
+    assert_true(has_no_lease(w, 2));
+    w->of[2].lacked = 1;
+    pass(w, STEP_MS);
+    report(w, 2);
+    assert_true(has_no_lease(w, 2));
+    w->of[2].lacked = 0;
+    report(w, 2);
+    assert_false(has_no_lease(w, 2));
+}
+
+KIT_TEST(the_lease_of_an_older_broker_has_to_run_out_before_it_fails_over)
+{
+    struct world *w = *state;
+    w->of[2] = (struct harm){.hung_ms = w->now_ms, .is_older = true};
+    assert_string_equal(after(w, 2000 - STEP_MS + w->d.lease_ms - STEP_MS), ",,");
+    assert_string_equal(after(w, STEP_MS), ",stuck,");
+}
+
+KIT_TEST(a_recall_lasts_while_its_command_may_take_effect)
+{
+    struct world *w = *state;
+    w->of[2].hung_ms = w->now_ms;
+    w->loses_commands = true;
+    pass(w, 2000);
+    w->of[2].hung_ms = 0;
+    assert_string_equal(after(w, 2000), ",,");
+    assert_true(has_no_lease(w, 2));
+    w->loses_commands = false;
+    assert_string_equal(after(w, 2000), ",stuck,");
+    assert_false(has_no_lease(w, 2));
+    assert_string_equal(after(w, DEMOTION_WAIT_MS), ",,");
+}

@@ -56,7 +56,7 @@ KIT_TEST(the_packet_that_an_earlier_cut_has_lost_does_not_blame_a_broker)
     struct world *w = *state;
     w->of[1].losses[3] = w->of[3].losses[1] = 1;
     w->of[3].cut_ms[2] = w->now_ms;
-    assert_string_equal(after(w, 2000), ",unreached,");
+    assert_string_equal(after(w, 2000 + STEP_MS), ",unreached,");
 }
 
 KIT_TEST(the_end_of_a_silent_link_that_keeps_losing_packets_is_blamed)
@@ -71,7 +71,7 @@ KIT_TEST(a_few_lost_packets_do_not_shift_the_blame_to_the_other_end)
 {
     struct world *w = *state;
     w->of[3].cut_ms[2] = w->now_ms;
-    assert_string_equal(after(w, 2000), ",unreached,");
+    assert_string_equal(after(w, 2000 + STEP_MS), ",unreached,");
     w->of[1].losses[3] = 2;
     assert_string_equal(after(w, 10000), ",unreached,");
 }

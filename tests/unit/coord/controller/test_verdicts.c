@@ -27,7 +27,7 @@ static void all_well(struct moment *m, int count)
     }
 }
 
-static struct health_verdict judged(const struct moment *m)
+static struct health_verdict judged(struct moment *m)
 {
     return health_judge(&(struct health_view){m->of, m->count, STALL_MS, true}, &m->of[0]);
 }
