@@ -6,8 +6,9 @@
  * folder. If that fails as well, the folder has failed. All its replicas go offline at once, even
  * idle ones, so that other nodes can lead them before a client asks.
  *
- * If access was only denied, the folder is tried again, with growing pauses. After any other error
- * the page cache may be wrong, and the folder stays failed until the process starts again.
+ * If access was only denied, the folder is tried again, with growing pauses. So is one in which the
+ * start had no room for the journal's records. After any other error the page cache may be wrong,
+ * and the folder stays failed until the process starts again.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -175,12 +176,61 @@ static void give_up(void *arg, struct replica_entry *e)
     replica_drop_unsynced(e);
 }
 
+void dirs_await_room(struct log_dir *dir, int err)
+{
+    dir->outage.awaits_room = true;
+    dir->outage.free_bytes = err == -ENOSPC ? dir->fs->free_bytes(dir->fs->arg, dir->path) : -1;
+    pause_begin(&dir->outage);
+}
+
+static void load_late(struct log_dir *dir)
+{
+    struct outage *o = &dir->outage;
+    struct loading *late;
+    int64_t free_bytes = dir->fs->free_bytes(dir->fs->arg, dir->path);
+    if ((free_bytes >= 0 && free_bytes <= o->free_bytes) || !is_same_disk(dir)) {
+        o->retry_ms = clock_monotonic_ms() + PAUSE_MIN_MS;
+        return;
+    }
+    int err = loading_late(dir, &late);
+    if (fs_error_passes(err)) {
+        dirs_await_room(dir, err);
+    } else if (err == 0) {
+        o->awaits_room = false;
+        atomic_store(&o->late, late);
+        replicas_roles_due(dir->owner);
+    } else if (err != -ECANCELED) {
+        LOG_ERROR("cannot read a log folder", "dir=%s error=\"%s\"", dir->path, strerror(-err));
+        o->error = err;
+    }
+}
+
+bool replicas_add_late(struct replicas *rs)
+{
+    bool any = false;
+    FOR_EACH (dir, rs->dirs, rs->dirs_count) {
+        struct loading *late = atomic_exchange(&dir->outage.late, NULL);
+        if (late == NULL)
+            continue;
+        loading_merge(late);
+        loading_free(late);
+        dir->failed = false;
+        dir->outage.error = 0;
+        reserve_open(dir);
+        LOG_INFO("a log folder works again", "dir=%s replicas=%d", dir->path, dir->replicas_count);
+        any = true;
+    }
+    return any;
+}
+
 static void retry(struct log_dir *dir)
 {
     struct outage *o = &dir->outage;
     o->retry_ms = 0;
     if (dir->disk.broken) {
         replicas_each_in(dir, give_up, NULL);
+    } else if (o->awaits_room) {
+        load_late(dir);
     } else if (is_same_disk(dir) && probe(dir) == 0 && failure_end(dir)) {
         LOG_INFO("a log folder works again", "dir=%s next=\"its logs are recovered\"", dir->path);
         o->ended_ms = clock_monotonic_ms();
@@ -217,11 +267,7 @@ static void tell(struct log_dir *dir)
         replicas_each_in(dir, cause_find, &cause);
     if (cause.error != 0) {
         char text[FS_PATH_MAX + 100];
-        /* Only a start fails a folder for being full, and new room does not end that. */
-        const char *rest = dir->failed && fs_is_full(cause.error)
-                               ? " at its start; make room, and restart the node"
-                               : cause.file;
-        snprintf(text, sizeof(text), "%s%s", strerror(-cause.error), rest);
+        snprintf(text, sizeof(text), "%s%s", strerror(-cause.error), cause.file);
         atomic_store(&o->troubled, true);
         troubles_set(troubles, TROUBLE_FOLDER, -1, dir->path, text);
     } else if (o->told != 0) {

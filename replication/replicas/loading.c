@@ -12,6 +12,9 @@
  *
  * A partition whose log is damaged below its recovery point is in the table without a log. Its data
  * is kept and never served. When another replica leads, it is fetched anew (recovering.h).
+ *
+ * A log folder without room for the records in its journal is loaded later, by its keeper. The node
+ * may have copied some of its replicas into other folders by then. Those stay in use.
  */
 #include <errno.h>
 #include <inttypes.h>
@@ -28,6 +31,7 @@
 #include "replication/log/log_journal.h"
 #include "replication/log/log_owner.h"
 #include "replication/log/log_start.h"
+#include "replication/replicas/remover.h"
 #include "replication/replicas/replicas_internal.h"
 #include "replication/replicas/shelf.h"
 #include "replication/replicas/writer.h"
@@ -41,6 +45,7 @@
 
 struct loading {
     struct replicas *rs;
+    struct log_dir *late; /* the only one that is loaded; NULL: the process starts */
     struct mutex lock;
     struct map table; /* guarded by lock; becomes the table of struct replicas */
     struct loading_dir *dirs;
@@ -58,6 +63,7 @@ struct loading_dir {
     int index;
     VEC(char *) names;   /* constant once the threads run */
     VEC(char *) futures; /* constant once the threads run; unfinished copies */
+    VEC(char *) shelved; /* folders of deleted topics that may come back */
     size_t next;         /* guarded by loading->lock */
     int running;         /* guarded by loading->lock: its threads */
 };
@@ -291,15 +297,9 @@ static struct replica_entry *table_put(struct loading *l, struct replica_entry *
     return left;
 }
 
-static void add_entry(struct loading *l, struct replica_entry *e, enum error_code err,
-                      const char *path)
+/* Ends the use of a log whose replica is served from another log folder. */
+static void second_log_end(struct replica_entry *other)
 {
-    struct replica_entry *other = table_put(l, e);
-    if (err != ERR_NONE)
-        LOG_ERROR("cannot open a partition's log, the replica is offline", "dir=%s error=%s", path,
-                  error_name(err));
-    if (other == NULL)
-        return;
     char folder[FS_PATH_MAX];
     replica_folder(other, folder);
     LOG_WARN("a partition is in two log folders", "dir=%s next=\"%s\"", folder,
@@ -310,6 +310,17 @@ static void add_entry(struct loading *l, struct replica_entry *e, enum error_cod
         replica_unref(&other->base);
     else if (other->base.partition != NULL)
         replica_close_log(other, REPLICA_FAILED);
+}
+
+static void add_entry(struct loading *l, struct replica_entry *e, enum error_code err,
+                      const char *path)
+{
+    struct replica_entry *other = table_put(l, e);
+    if (err != ERR_NONE)
+        LOG_ERROR("cannot open a partition's log, the replica is offline", "dir=%s error=%s", path,
+                  error_name(err));
+    if (other != NULL)
+        second_log_end(other);
 }
 
 /* Deletes a folder that a power cut left half made. Its topic will create it again. A folder with
@@ -381,9 +392,8 @@ static enum error_code open_folder(struct loading *l, int log_dir, const char *n
 
 /* --- Unfinished copies --- */
 
-/* Finds the replica of an unfinished copy, <topic>-<index>.<topic id>-future. NULL: it is not on
- * this node. */
-static struct replica_entry *future_owner(struct loading *l, const char *path)
+/* Tells the replica of an unfinished copy, <topic>-<index>.<topic id>-future. */
+static bool future_key(const struct fs *fs, const char *path, struct replica_key *key)
 {
     struct uuid id;
     int32_t index;
@@ -392,14 +402,13 @@ static struct replica_entry *future_owner(struct loading *l, const char *path)
     snprintf(name, sizeof(name), "%s", slash + 1);
     char *dot = strrchr(name, '.');
     if (dot == NULL)
-        return NULL;
+        return false;
     *dot = '\0';
     int64_t made;
-    if (folder_dash(name, &index) == NULL ||
-        partition_metadata_read(l->rs->fs, path, &id, &made) != 0)
-        return NULL;
-    struct replica_key key = replica_key(id, index);
-    return map_find(&l->table, MAP_KEY(key));
+    if (folder_dash(name, &index) == NULL || partition_metadata_read(fs, path, &id, &made) != 0)
+        return false;
+    *key = replica_key(id, index);
+    return true;
 }
 
 /* Sets a copy aside whose replica is not here. It may have the only records that are left. */
@@ -416,6 +425,14 @@ static int future_set_aside(const struct fs *fs, const char *path)
     return err;
 }
 
+static void future_end(const struct fs *fs, const char *path, bool has_replica)
+{
+    int err = has_replica ? partition_folder_remove(fs, path) : future_set_aside(fs, path);
+    if (err != 0)
+        LOG_WARN("could not remove the copy of a partition", "dir=%s error=\"%s\"", path,
+                 strerror(-err));
+}
+
 /* Has the mover continue an unfinished copy, or deletes one that is not needed. A copy without its
  * replica is set aside, unless the replica may be in a missing log folder. */
 static void future_resume(struct loading *l, int dir, const char *name, bool all_there)
@@ -423,16 +440,14 @@ static void future_resume(struct loading *l, int dir, const char *name, bool all
     struct replicas *rs = l->rs;
     char path[FS_PATH_MAX];
     snprintf(path, sizeof(path), "%s/%s", rs->dirs[dir].path, name);
-    struct replica_entry *e = future_owner(l, path);
+    struct replica_key key;
+    struct replica_entry *e =
+        future_key(rs->fs, path, &key) ? map_find(&l->table, MAP_KEY(key)) : NULL;
     bool moves = e != NULL && e->log_dir != dir && e->wanted_dir < 0;
     if (moves)
         e->wanted_dir = e->copy_dir = dir;
-    int err = 0;
-    if (!moves && all_there)
-        err = e != NULL ? partition_folder_remove(rs->fs, path) : future_set_aside(rs->fs, path);
-    if (err != 0)
-        LOG_WARN("could not remove the copy of a partition", "dir=%s error=\"%s\"", path,
-                 strerror(-err));
+    else if (all_there)
+        future_end(rs->fs, path, e != NULL);
 }
 
 /* --- Missing replicas --- */
@@ -512,7 +527,7 @@ static int folder_found(void *arg, const char *name)
     } else if (file_name_ends_with(name, FUTURE_FOLDER)) {
         vec_push(&dir->futures, mem_strdup(name));
     } else if (file_name_ends_with(name, SHELF_FOLDER)) {
-        shelf_found(rs, dir->index, name);
+        vec_push(&dir->shelved, mem_strdup(name));
     } else if (file_name_ends_with(name, DELETED_FOLDER)) {
         char path[FS_PATH_MAX];
         snprintf(path, sizeof(path), "%s/%s", rs->dirs[dir->index].path, name);
@@ -532,11 +547,16 @@ static int dir_replay(struct replicas *rs, int index)
 {
     struct log_dir *dir = &rs->dirs[index];
     struct journal_place place = writer_place(dir);
-    dir->had_journal |= dir->journal_id != 0;
     int rc = journal_replay(&place, dir->journal_id);
     if (fs_is_full(rc) && reserve_help(rs, index))
         rc = journal_replay(&place, dir->journal_id);
     return rc;
+}
+
+static void shelved_enter(const struct loading_dir *dir)
+{
+    FOR_EACH (name, dir->shelved.items, dir->shelved.count)
+        shelf_found(dir->loading->rs, dir->index, *name);
 }
 
 static void dir_list(struct loading_dir *dir)
@@ -546,10 +566,12 @@ static void dir_list(struct loading_dir *dir)
     int rc = meta_properties_load(rs, log_dir);
     if (rc == 0)
         rc = checkpoints_read(rs, log_dir);
-    if (rc == 0)
-        rc = dir_replay(rs, dir->index);
+    log_dir->had_journal |= log_dir->journal_id != 0;
+    if (rc == 0 && fs_is_full(rc = dir_replay(rs, dir->index)))
+        dirs_await_room(log_dir, rc);
     if (rc == 0)
         rc = rs->fs->list(rs->fs->arg, log_dir->path, folder_found, dir);
+    shelved_enter(dir);
     if (rc < 0) {
         LOG_ERROR("cannot read a log folder", "dir=%s error=\"%s\"", log_dir->path, strerror(-rc));
         log_dir->outage.error = rc;
@@ -638,17 +660,24 @@ static void load_all(struct loading *l)
     vec_deinit(&l->threads);
 }
 
-struct loading *loading_new(struct replicas *rs, bool *usable)
+static struct loading *loading_alloc(struct replicas *rs, struct log_dir *late)
 {
     struct loading *l = mem_zalloc(sizeof(*l));
-    int failed = 0;
     l->rs = rs;
+    l->late = late;
     l->started_ms = clock_monotonic_ms();
     mutex_init(&l->lock);
     l->dirs = mem_zalloc((size_t)rs->dirs_count * sizeof(*l->dirs));
+    for (int i = 0; i < rs->dirs_count; i++)
+        l->dirs[i] = (struct loading_dir){.loading = l, .index = i};
+    return l;
+}
+
+struct loading *loading_new(struct replicas *rs, bool *usable)
+{
+    struct loading *l = loading_alloc(rs, NULL);
+    int failed = 0;
     for (int i = 0; i < rs->dirs_count; i++) {
-        l->dirs[i].loading = l;
-        l->dirs[i].index = i;
         dir_list(&l->dirs[i]);
         failed += rs->dirs[i].failed;
     }
@@ -693,6 +722,82 @@ bool loading_run(struct loading *l)
     return l->done == l->total;
 }
 
+/* --- A log folder that had no room --- */
+
+int loading_late(struct log_dir *dir, struct loading **out)
+{
+    struct replicas *rs = dir->owner;
+    struct loading *l = loading_alloc(rs, dir);
+    struct loading_dir *found = &l->dirs[dir - rs->dirs];
+    *out = NULL;
+    int rc = dir_replay(rs, found->index);
+    if (rc == 0)
+        rc = checkpoints_peek(rs->fs, dir);
+    if (rc == 0)
+        rc = rs->fs->list(rs->fs->arg, dir->path, folder_found, found);
+    for (size_t i = 0; rc == 0 && i < found->names.count; i++)
+        if (atomic_load(&rs->stopping))
+            rc = -ECANCELED;
+        else
+            (void)open_folder(l, found->index, found->names.items[i]);
+    if (rc != 0) {
+        loading_free(l);
+        return rc;
+    }
+    *out = l;
+    return 0;
+}
+
+/* Gives up a log whose replica the node serves from another log folder, as table_put() does. */
+static void late_log_end(struct replica_entry *e, struct replica_entry *served)
+{
+    mutex_lock(&served->base.lock);
+    bool known = served->base.partition != NULL && e->base.partition != NULL;
+    e->kept_aside = known && !has_all_of(served, e);
+    mutex_unlock(&served->base.lock);
+    if (known)
+        replica_leave_log(e);
+    else
+        vec_push(&replica_log_dir(e)->left_alone, e);
+    second_log_end(e);
+}
+
+/* Its move has ended, as any into a folder that fails. */
+static void late_future_end(const struct log_dir *dir, const char *name)
+{
+    struct replicas *rs = dir->owner;
+    char path[FS_PATH_MAX];
+    struct replica_key key;
+    snprintf(path, sizeof(path), "%s/%s", dir->path, name);
+    future_end(rs->fs, path,
+               future_key(rs->fs, path, &key) && replicas_works(rs, key.topic_id, key.index));
+}
+
+void loading_merge(struct loading *l)
+{
+    struct replicas *rs = l->rs;
+    struct log_dir *dir = l->late;
+    const struct loading_dir *found = &l->dirs[dir - rs->dirs];
+    shelved_enter(found);
+    MAP_FOR_EACH (line, &dir->lines[CHECKPOINT_RECOVERY_POINTS])
+        add_missing(l, found->index, line->key, checkpoint_value(line->value));
+    dir->replicas_count = 0; /* replicas_add() counts them */
+    MAP_FOR_EACH (entry, &l->table) {
+        struct replica_entry *e = entry->value;
+        struct replica *served = replicas_find(rs, e->base.topic_id, e->base.index);
+        if (served != NULL)
+            late_log_end(e, ENTRY(served));
+        else
+            replicas_add(rs, e);
+        replica_unref(served);
+    }
+    map_deinit(&l->table);
+    FOR_EACH (name, found->futures.items, found->futures.count)
+        late_future_end(dir, *name);
+    while (dir->undeleted.count > 0)
+        remover_add(rs, dir->undeleted.items[--dir->undeleted.count]);
+}
+
 void loading_free(struct loading *l)
 {
     if (l == NULL)
@@ -702,7 +807,11 @@ void loading_free(struct loading *l)
         replica_unref(&((struct replica_entry *)entry->value)->base);
     map_deinit(&l->table);
     for (int i = 0; i < rs->dirs_count; i++) {
-        checkpoints_forget(&rs->dirs[i]);
+        if (l->late == NULL || l->late == &rs->dirs[i])
+            checkpoints_forget(&rs->dirs[i]);
+        FOR_EACH (name, l->dirs[i].shelved.items, (ptrdiff_t)l->dirs[i].shelved.count)
+            free(*name);
+        vec_deinit(&l->dirs[i].shelved);
         FOR_EACH (name, l->dirs[i].names.items, (ptrdiff_t)l->dirs[i].names.count)
             free(*name);
         vec_deinit(&l->dirs[i].names);

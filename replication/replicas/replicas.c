@@ -141,6 +141,8 @@ static void replicas_free(struct replicas *rs)
     work_queue_free(rs->measurer);
     shelf_free(rs->shelf);
     loading_free(rs->loading);
+    FOR_EACH (dir, rs->dirs, rs->dirs_count)
+        loading_free(dir->outage.late);
     MAP_FOR_EACH (entry, &rs->table)
         replica_unref(&((struct replica_entry *)entry->value)->base);
     map_deinit(&rs->table);
@@ -245,7 +247,8 @@ bool replicas_load(struct replicas *rs)
     rs->loading = NULL;
     if (!all)
         return false;
-    reserve_open(rs);
+    FOR_EACH (dir, rs->dirs, rs->dirs_count)
+        reserve_open(dir);
     FOR_EACH (dir, rs->dirs, rs->dirs_count) { /* later, there may be no room for a first thread */
         work_queue_add(dir->flushers, nothing, NULL);
         work_queue_add(dir->write_backs, nothing, NULL);

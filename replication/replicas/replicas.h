@@ -110,6 +110,10 @@ enum error_code replicas_open(const struct replicas_options *options, const stru
  * replicas_apply() or any function below it before the end. Returns false when
  * replicas_cancel_load() ended it. Then only replicas_close() may follow. */
 bool replicas_load(struct replicas *rs) MUST_CHECK;
+/* Adds the logs of a folder that had no room at the start, and has been loaded since.
+ * callbacks.roles_due() asks for this. Only for the thread that calls replicas_apply(). After true,
+ * the logs have to be compared with the metadata, as after replicas_load(). */
+bool replicas_add_late(struct replicas *rs) MUST_CHECK;
 void replicas_cancel_load(struct replicas *rs); /* any thread */
 bool replicas_loaded(const struct replicas *rs);
 int replicas_logs_left(const struct replicas *rs); /* partition folders that are not open yet */

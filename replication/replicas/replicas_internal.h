@@ -115,6 +115,11 @@ struct outage {
     atomic_bool troubled;    /* that is to be checked; any thread */
     struct mutex lock;       /* taken last */
     struct list left_behind; /* guarded by lock */
+    /* The start had no room to replay the journal, and has read no log. The next try needs more
+     * free bytes than the last one has left. */
+    bool awaits_room;
+    int64_t free_bytes;
+    struct loading *_Atomic late; /* its logs since then; replicas_add_late() takes them */
 };
 
 enum chore { CHORE_CHECK = 1, CHORE_CHECKPOINT = 2, CHORE_RETENTION = 4 };
@@ -290,6 +295,10 @@ void loading_free(struct loading *l);
 /* Opens all logs, and then puts all of them into the table at once. Returns false if it was
  * canceled. */
 bool loading_run(struct loading *l);
+/* Replays the journal of a folder that awaits room, and opens its logs. Returns 0 or -errno. */
+int loading_late(struct log_dir *dir, struct loading **out) MUST_CHECK;
+/* Puts these logs into the table. The folder still counts as failed. */
+void loading_merge(struct loading *l);
 /* Estimates the remaining time from the time that the finished logs took. `done` is at least 1. */
 int64_t loading_seconds_left(int64_t elapsed_ms, int done, int total);
 /* Opens or creates the log of an entry, and its partition. The log must have what e->checkpointed
@@ -369,14 +378,16 @@ void dirs_suspect(struct replicas *rs, int dir, int err);
  * folder has failed. Any thread. */
 bool dirs_leave_behind(struct log_dir *dir, const char *path, bool kept);
 void dirs_deinit(struct log_dir *dir);
+/* The replay of the folder's journal has met `err`, a shortage. */
+void dirs_await_room(struct log_dir *dir, int err);
 /* Called periodically: notices a failed log folder even when nothing is written to it. */
 void dirs_glance(struct log_dir *dir);
 /* Takes the replicas offline if the folder can no longer be written, and lets them return when it
  * can. Tells the node's troubles. Both run on the folder's keeper. */
 void dirs_check(struct log_dir *dir);
 
-/* reserve.c; any thread. Creates the reserve file in each log folder that has room for it. */
-void reserve_open(struct replicas *rs);
+/* reserve.c; any thread. Creates the reserve file if the log folder has room for it. */
+void reserve_open(struct log_dir *dir);
 /* A write met a full disk: frees the folder's reserve. */
 void reserve_give(struct replicas *rs, int dir);
 /* A write failed, maybe because the disk is full. Returns true if the reserve was freed now, so

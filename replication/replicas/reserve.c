@@ -81,13 +81,11 @@ bool reserve_after_start(const struct fs *fs, const char *dir, int64_t reserve_b
     return true;
 }
 
-void reserve_open(struct replicas *rs)
+void reserve_open(struct log_dir *dir)
 {
-    for (int i = 0; i < rs->dirs_count; i++) {
-        struct log_dir *dir = &rs->dirs[i];
-        if (!dir->failed && !reserve_after_start(rs->fs, dir->path, rs->options.reserve_bytes))
-            reserve_give(rs, i); /* the little space that is left is needed for making room */
-    }
+    struct replicas *rs = dir->owner;
+    if (!dir->failed && !reserve_after_start(rs->fs, dir->path, rs->options.reserve_bytes))
+        reserve_give(rs, (int)(dir - rs->dirs)); /* what is left is needed for making room */
 }
 
 static bool may_append(const struct replicas *rs, const struct log_dir *dir)

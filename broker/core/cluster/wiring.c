@@ -488,7 +488,8 @@ static void settings_apply(struct wiring *w, const struct image *img)
     replicas_set_cleaner(w->parts.replicas, &cleaner);
 }
 
-static void image_apply(struct wiring *w, struct image *img)
+/* Takes the reference. With `all`, also the topics that have not changed get their roles. */
+static void image_apply(struct wiring *w, struct image *img, bool all)
 {
     if (!wiring_is_complete(w, img)) {
         image_unref(img);
@@ -507,7 +508,7 @@ static void image_apply(struct wiring *w, struct image *img)
     if (configs_changed)
         topic_partition_config(w->parts.config, img, NULL, &w->defaults);
     w->parts.put_off(w->parts.arg, img, &w->put_off); /* only put_off_turn() removes one */
-    topics_and_holds_apply(w, img, configs_changed || presence_changed(before, img));
+    topics_and_holds_apply(w, img, all || configs_changed || presence_changed(before, img));
     if (atomic_load(&w->stopping)) { /* some roles may be missing */
         image_unref(img);
         return;
@@ -533,7 +534,16 @@ static void image_take(struct wiring *w)
         w->newest = NULL;
     mutex_unlock(&w->lock);
     if (img != NULL)
-        image_apply(w, img);
+        image_apply(w, img, false);
+}
+
+/* The logs of a folder that had no room at the start get the checks of a start now. */
+static void late_logs_take(struct wiring *w)
+{
+    if (!replicas_add_late(w->parts.replicas))
+        return;
+    w->cluster_checked = w->sorted_out = w->cluster_noted = false;
+    image_apply(w, image_ref(w->applied), true);
 }
 
 static void proposal_done(void *arg, enum error_code err, struct slice value)
@@ -595,6 +605,7 @@ static void wiring_run(void *arg)
         inbox_drain(&w->inbox);
         image_take(w);
         if (w->applied != NULL && !atomic_load(&w->stopping)) {
+            late_logs_take(w);
             put_off_turn(w);
             refused_turn(w);
             failures_turn(w->failures, w->applied);

@@ -117,25 +117,6 @@ def test_a_lost_majority_is_named_first_and_nothing_is_promised(cluster, leads, 
     check()
 
 
-def test_a_folder_that_was_full_at_the_start_asks_for_a_restart(make_cluster):
-    cluster = make_cluster(0, log_journal_after_flushes=0, log_dir_reserve_bytes=0)
-    cluster.disks = 2
-    cluster.up(3).create_topic("orders", 2)
-    for partition in 0, 1:
-        with cluster.connect(cluster.leader("orders", partition)) as conn:
-            assert produce(conn, "orders", batch([bytes(9000)]), partition=partition).error == 0
-    cluster.kill(1)
-    for segment in cluster.data(1, 1).glob("orders-*/*.log"):
-        segment.write_bytes(b"")  # as after a power cut, only the journal has the record
-    cluster.disk(1, 1).capacity_bytes = 1
-    cluster.start(1)
-    cluster.disk(1, 1).capacity_bytes = 1 << 40
-    until(lambda: "make room, and restart the node" in command(cluster, "status").stdout)
-    cluster.stop(1)
-    cluster.start(1)
-    until(lambda: command(cluster, "status").returncode == 0)
-
-
 def test_a_failed_journal_is_named_until_the_node_restarts(make_cluster):
     cluster = make_cluster(1, log_journal_after_flushes=0)
     cluster.create_topic("orders", 1, 1)
