@@ -15,6 +15,10 @@
 #define FREE_SYNC_US    2000  /* each piece of freeing needs a sync, so slower disks free more */
 #define FREE_PIECES_MAX 16
 #define CATCH_UP_US     1000000
+/* A follower whose flushes take twice as long cannot join an ISR (partition/isr.c). */
+#define ROLL_SLOW_MS      500
+#define ROLL_PART         10
+#define ROLL_PAUSE_MS_MAX 60000 /* a flush that met a hang tells nothing about the next ones */
 
 int64_t disk_budget_write_bytes(const struct disk_budget *b, int64_t now_us)
 {
@@ -63,6 +67,11 @@ enum disk_budget_freeing disk_budget_free(struct disk_budget *b, int64_t bytes,
         return DISK_BUDGET_FREE_IN_TURN;
     b->owed_bytes -= bytes;
     return DISK_BUDGET_FREE_NOW;
+}
+
+int64_t disk_budget_roll_pause_ms(int64_t took_ms)
+{
+    return took_ms < ROLL_SLOW_MS ? 0 : MIN(ROLL_PART * took_ms, (int64_t)ROLL_PAUSE_MS_MAX);
 }
 
 void disk_budget_catch_up_note(struct disk_budget_catch_up *c, struct disk_budget_follower now,

@@ -63,6 +63,11 @@ enum disk_budget_freeing {
 enum disk_budget_freeing disk_budget_free(struct disk_budget *b, int64_t bytes,
                                           struct disk_budget_space space, int64_t now_us);
 
+/* A new segment needs about five syncs. If those of many logs overload a disk, its followers fall
+ * behind for good, because they copy one segment with each flush. Returns for how long its logs put
+ * off rolls by age, after a flush with new files that has waited and run for `took_ms`. */
+int64_t disk_budget_roll_pause_ms(int64_t took_ms);
+
 struct disk_budget_follower {
     int64_t flushed_offset, end_offset;
     int64_t leader_offset; /* the high watermark, as the leader has just told it */

@@ -4,6 +4,7 @@
 
 #include <errno.h>
 
+#include "proto/base/clock.h"
 #include "proto/base/crc32c.h"
 #include "proto/base/logging.h"
 #include "proto/base/rng.h"
@@ -85,7 +86,18 @@ int64_t log_segment_age_max_ms(const struct log *log)
     return log->config.segment_ms - (int64_t)rng_below(&rng, (uint64_t)bound);
 }
 
-/* The same rules as in Kafka's LogSegment.shouldRoll(). */
+void log_put_off_rolls(struct log *log, int64_t until_ms)
+{
+    log->rolls_from_ms = until_ms;
+}
+
+static bool roll_is_put_off(const struct log *log, int64_t late_ms)
+{
+    return log->rolls_from_ms != 0 && late_ms < LOG_ROLL_LATE_MS_MAX &&
+           clock_monotonic_ms() < log->rolls_from_ms;
+}
+
+/* The rules of Kafka's LogSegment.shouldRoll(), unless a roll by age was put off. */
 static bool must_roll(const struct log *log, const struct batch_header *h, int64_t size,
                       int64_t now_ms)
 {
@@ -103,7 +115,8 @@ static bool must_roll(const struct log *log, const struct batch_header *h, int64
     int64_t waited = active->first_timestamp >= 0 && h->max_timestamp >= 0
                          ? h->max_timestamp - active->first_timestamp
                          : now_ms - active->created_ms;
-    return waited > log_segment_age_max_ms(log);
+    int64_t age_max_ms = log_segment_age_max_ms(log);
+    return waited > age_max_ms && !roll_is_put_off(log, waited - age_max_ms);
 }
 
 int log_note_producer(struct log *log, struct segment *seg, const struct batch_header *h,

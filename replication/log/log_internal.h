@@ -80,6 +80,7 @@ struct log {
     bool knows_purges;             /* LOG_PURGES_FILE has them */
     uint64_t swaps;                /* how often compaction has replaced segments */
     int64_t compared_until_ms;     /* monotonic; compaction waits for a comparison of replicas */
+    int64_t rolls_from_ms;         /* monotonic; see log_put_off_rolls() */
     int64_t checkpoint_bound;      /* the largest recovery point that may be on disk */
     bool fresh;            /* never flushed: nothing in its folder is durable yet, or needs to be */
     bool truncation_noted; /* the file that lowers the recovery point exists */

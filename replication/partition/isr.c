@@ -156,6 +156,8 @@ void isr_note_fetch(struct partition *p, struct follower *f, const struct follow
         f->caught_up_ms = MAX(f->caught_up_ms, now_ms);
     else if (offset >= f->fetch_leader_end)
         f->caught_up_ms = MAX(f->caught_up_ms, f->leader_end_ms);
+    if (offset > f->end_offset)
+        f->pace_ms = f->fetch_ms != FOLLOWER_NEVER ? now_ms - f->fetch_ms : 0;
     f->end_offset = MUTANT(MUTANT_SENT_COUNTS) ? MAX(offset, fetch->sent_offset) : offset;
     f->fetch_ms = now_ms;
     if (offset >= f->fetch_leader_end || fetch->sent_offset < f->fetch_leader_end) {
@@ -186,7 +188,7 @@ static bool is_caught_up(const struct partition *p, const struct follower *f, in
 static bool is_joining(const struct partition *p, const struct follower *f, int64_t now_ms)
 {
     return is_caught_up(p, f, now_ms) && now_ms - f->caught_up_ms <= ISR_JOINING_LAG_MS &&
-           now_ms - f->fetch_ms <= ISR_JOINING_WAIT_MS && !is_absent(p, f->node_id);
+           now_ms - f->fetch_ms <= isr_joining_ms(f) && !is_absent(p, f->node_id);
 }
 
 void isr_advance_watermark(struct partition *p, int64_t now_ms, struct partition_effects *fx)
@@ -252,7 +254,7 @@ bool partition_is_settled(const struct partition *p, int64_t now_ms)
         return true;
     for (int i = 0; i < p->state.replicas_count; i++) {
         const struct follower *f = &p->followers[i];
-        if (!in_isr(p, f->node_id) && now_ms - f->fetch_ms <= ISR_JOINING_WAIT_MS)
+        if (!in_isr(p, f->node_id) && now_ms - f->fetch_ms <= isr_joining_ms(f))
             return false;
         if (retention_start_is_unchecked(p, f) || is_dispensable(p, f))
             return false;

@@ -383,7 +383,7 @@ void partition_tick(struct partition *p, int64_t now_ms, struct partition_effect
     isr_advance_watermark(p, now_ms, fx);
     for (int i = 0; i < p->state.replicas_count && !p->proposed; i++) {
         const struct follower *f = &p->followers[i];
-        if (f->node_id != p->node_id && now_ms - f->fetch_ms <= ISR_JOINING_WAIT_MS)
+        if (f->node_id != p->node_id && now_ms - f->fetch_ms <= isr_joining_ms(f))
             isr_expand(p, f, now_ms, fx);
     }
 }

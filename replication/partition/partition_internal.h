@@ -14,7 +14,8 @@
 #define ISR_PROPOSAL_RETRY_MS     500
 #define ISR_PROPOSAL_RETRY_MAX_MS 16000
 /* A follower that is about to join the ISR holds the high watermark back, so that it can catch up.
- * It does so only if it fetched within this time. */
+ * It does so only if it fetched within this time, or twice that if it is slow
+ * (isr_joining_ms()). */
 #define ISR_JOINING_WAIT_MS 1000
 /* And only if it had the whole log within this time, so that no write waits longer. A
  * record may need two fetches until it is confirmed, and the high watermark two more. */
@@ -33,6 +34,7 @@ struct follower {
     int64_t log_start_offset; /* -1: unknown */
     int64_t caught_up_ms;     /* when it last had the leader's whole log; or FOLLOWER_NEVER */
     int64_t fetch_ms;         /* when it fetched last */
+    int64_t pace_ms;          /* from the fetch before, when it last confirmed records */
     int64_t fetch_leader_end; /* the leader's end offset at one of its last fetches, */
     int64_t leader_end_ms;    /* which came at this time */
     int refusals;             /* refused proposals to add it, since it was last in the ISR */
@@ -41,6 +43,13 @@ struct follower {
     int64_t cut_from, cut_ms; /* where and when it was last told to truncate, in a mirror */
     bool deleted_early;       /* what that found */
 };
+
+/* For how long after a fetch the high watermark may wait for a follower outside the ISR. A wait
+ * that ends before its next confirmation would hold writes up again and again, and in vain. */
+static inline int64_t isr_joining_ms(const struct follower *f)
+{
+    return MIN(MAX(2 * f->pace_ms, (int64_t)ISR_JOINING_WAIT_MS), (int64_t)2 * ISR_JOINING_WAIT_MS);
+}
 
 /* A copy that began with an empty log, and the leader's log at that time (partition_purges.h). */
 struct partition_copy {

@@ -86,6 +86,7 @@ void flush_queue(struct replica_entry *e)
     if (e->dirty)
         return;
     e->flush = FLUSH_RUNNING;
+    e->queued_ms = clock_monotonic_ms();
     atomic_fetch_add(&e->refs, 1); /* the queue's reference */
     if (!writer_take(replica_log_dir(e)->writer, e, WRITER_QUEUED))
         wakeup(give_to_threads, e);
@@ -130,6 +131,15 @@ static void follower_flushed(const struct replica_entry *e, const struct partiti
                                     e->base.index);
 }
 
+static void rolls_pace(const struct replica_entry *e, struct log *log)
+{
+    struct log_dir *dir = replica_log_dir(e);
+    int64_t pause_ms = disk_budget_roll_pause_ms(e->flushed_ms - e->queued_ms);
+    if (e->flushes_new_files && pause_ms > 0 && e->flushed_ms + pause_ms > dir->rolls_from_ms)
+        dir->rolls_from_ms = e->flushed_ms + pause_ms;
+    log_put_off_rolls(log, dir->rolls_from_ms);
+}
+
 void flush_finish(struct replica_entry *e, struct log_flush *flush, int sync_error, bool holds)
 {
     struct partition *p = e->base.partition;
@@ -154,6 +164,7 @@ void flush_finish(struct replica_entry *e, struct log_flush *flush, int sync_err
         replica_offline(e, sync_error < 0 ? strerror(-sync_error) : "flush");
         return;
     }
+    rolls_pace(e, partition_log(p));
     log_hold_appends(partition_log(p), holds && !e->write_caching);
     if (partition_role(p) == PARTITION_LEADER) {
         partition_flushed(p, clock_monotonic_ms(), &fx);
@@ -190,6 +201,7 @@ struct log *flush_begin(struct replica_entry *e, struct log_flush *flush, bool s
      * keeps its log until the last reference is gone. */
     struct log *log = p != NULL ? partition_log(p) : NULL;
     bool any = log != NULL && (!syncs || flush_write_held(e)) && log_flush_begin(log, flush);
+    e->flushes_new_files = any && log_has_new_files(log);
     if (any && !syncs)
         writer_offer(replica_log_dir(e)->writer, log, flush);
     if (!any) {

@@ -56,6 +56,8 @@ struct replica_entry {
     bool write_caching;
     enum flush_state flush; /* only flush.c sets it */
     int64_t flushed_ms;     /* when the last flush ended */
+    int64_t queued_ms;      /* when the running flush was queued */
+    bool flushes_new_files; /* it has begun, and has some to sync */
     bool dirty;             /* something was appended since the running flush began */
     struct list flush_link;
     struct write_back write_back;
@@ -134,6 +136,7 @@ struct log_dir {
     struct disk disk;
     struct work_queue *flushers;
     atomic_int flushers_busy;
+    _Atomic int64_t rolls_from_ms; /* for log_put_off_rolls() */
     struct work_queue *prober, *keeper, *roles, *remover, *cleaner, *write_backs;
     atomic_uint chores;      /* enum chore: what the keeper was asked for */
     atomic_bool changed;     /* a replica was busy since the checkpoints were written */

@@ -137,6 +137,37 @@ def test_follower_catches_up_with_one_flush_thread_and_few_open_files(request):
     assert not play.story.findings
 
 
+class MoveToSlowDisk(Play):
+    def _play(self, act):
+        *others, victim = sorted(self.cluster.members,
+                                 key=lambda node: node != self.watch.latest.controller)
+
+        def move(*to):
+            self.operator.command("move", "start", "idempotent:0", "--yes", "--wait",
+                                  "--to", ",".join(map(str, to)))
+
+        move(*others)
+        with self.harms.doing("slow", self.cluster.nodes[victim], 0, SLOWEST):
+            time.sleep(8)
+            move(*others[1:], victim)
+
+
+@pytest.mark.parametrize("threads, replicas", [(2, 3), (32, 2)])
+def test_move_to_a_slow_disk_ends_while_all_logs_roll_without_a_journal(request, threads, replicas):
+    """It does one sync at a time, and the new segments of 3 s would need more than 3 s."""
+    plan = dataclasses.replace(
+        PLAN, nodes=replicas + 1, hardware="spinning",
+        settings={"num.flush.threads": threads, "log.journal.bytes": 0, "log.roll.ms": 3000,
+                  "auto.balance": "false"},
+        clients=ClientPlan(replicas=replicas, min_isr=replicas - 1, partitions=3,
+                           kinds=("idempotent", "acks1", "compacted", "transactions")))
+    binary = request.config.option.binary
+    play = MoveToSlowDisk(plan, Programs(binary, binary, {}, lambda node, pid: None))
+    play.run()
+    print(*play.story.lines, sep="\n")
+    assert not play.story.findings
+
+
 @pytest.mark.parametrize("name, value", [("connection.max.in.flight", 1),
                                          ("max.incremental.fetch.session.cache.slots", 0)])
 def test_limit_for_clients_does_not_hold_up_followers(request, name, value):

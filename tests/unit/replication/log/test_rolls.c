@@ -81,3 +81,20 @@ LOG_TEST(by_offsets_that_reach_too_far)
         assert_true((*seg)->end_offset - 1 - (*seg)->base_offset <= INT32_MAX);
     log_close(log);
 }
+
+LOG_TEST(a_roll_by_age_is_put_off_for_a_minute_at_most)
+{
+    struct log_config config = roomy();
+    config.segment_ms = 50;
+    struct log *log = open_new(&config);
+    log_put_off_rolls(log, INT64_MAX);
+    append_at(log, 1000);
+    append_at(log, 1049 + LOG_ROLL_LATE_MS_MAX);
+    assert_int_equal(log->segments.count, 1);
+    append_at(log, 1050 + LOG_ROLL_LATE_MS_MAX);
+    assert_int_equal(log->segments.count, 2);
+    log_put_off_rolls(log, 1); /* that time has passed */
+    append_at(log, 1101 + LOG_ROLL_LATE_MS_MAX);
+    assert_int_equal(log->segments.count, 3);
+    log_close(log);
+}
