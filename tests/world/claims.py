@@ -15,6 +15,7 @@ NOT_WHOLE = re.compile(r": (?!0 offline, 0 behind)(\d+ offline, \d+ behind)")
 NOT_UP = re.compile(r"(?m)^ +(\d+)  (?!up )(\w+)")  # a row in the table of brokers
 UP = re.compile(r"(?m)^ +(\d+)  up ")
 NODES = re.compile(r"\b(?:broker|node)s? (\d+(?:(?:, | and )\d+)*)")
+SEGMENT_FILE = re.compile(r"[^/]+-\d+/\d+\.(log|index|timeindex|txnindex)")
 STATE = re.compile(r"broker (\d+) is (down|fenced|unreachable|unknown|demoted)")
 
 
@@ -66,11 +67,10 @@ def promise_of(plan: Plan, kind: str, strength: float = 0, only_votes: bool = Fa
     }[kind]
 
 
-def tells_of_loss(log: str) -> bool:
-    """Whether a node has given something up after an error of its disk. What is simply written
-    again leaves nothing to report: a checkpoint, or the copy of a move between disks."""
-    return any(" ERROR " in line and "Input/output error" in line and "-future " not in line
-               for line in log.splitlines())
+def is_reported_file(name: str, had_journal: bool) -> bool:
+    """Whether one failed sync of this file of a log directory must be reported. Others are simply
+    written again: checkpoints, a journal that begins, and the copies of moves and compactions."""
+    return bool(SEGMENT_FILE.fullmatch(name)) or had_journal and name == ".millrace-journal"
 
 
 def _problems(output: str) -> list[str]:

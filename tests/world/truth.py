@@ -1,8 +1,11 @@
 """Compares what `cluster status`, `doctor` and the probes say with what the world knows."""
+import contextlib
 import time
 
-from claims import (COMMANDS, STATUS, TOLD_S, Known, Said, contradictions, may_get_equal,
-                    promise_of, tells_of_loss)
+import model
+import power
+from claims import (COMMANDS, STATUS, TOLD_S, Known, Said, contradictions, is_reported_file,
+                    may_get_equal, promise_of)
 from harms import describe, failing_syncs, loses_one_in, slow_sync_ns
 from nodes import Cluster, Node
 from story import Harm, Partition
@@ -19,9 +22,22 @@ def _isrs_without(watch: Watch, asked: int, nodes: tuple[int, ...]) -> set[tuple
             for node in nodes if node in state.replicas and node not in state.in_sync}
 
 
-def _has_lasting_error(node: Node, harm: Harm) -> bool:
-    keeps_failing = 0 < node.host.disks[harm.other].failing_syncs < failing_syncs(harm.choice)
-    return keeps_failing or tells_of_loss(node.log_since_start())
+def _await_lasting_error(node: Node, harm: Harm, wait_s: float) -> bool:
+    """Whether the disk fails a sync within this time, and that must be reported."""
+    disk, folder = node.host.disks[harm.other], node.folders[harm.other] / "logs"
+    meta, before_bytes = folder / "meta.properties", disk.changes_bytes
+    had_journal = meta.exists() and " journal=" in meta.read_text()
+    time.sleep(wait_s)
+    if 0 < disk.failing_syncs < failing_syncs(harm.choice):
+        return True  # it keeps failing
+    failed = {change.inode for change in power.parse(model.changes_of(disk)[before_bytes:])
+              if change.kind == power.FAILED_SYNC}
+    for path in folder.rglob("*"):
+        with contextlib.suppress(FileNotFoundError):
+            if path.stat().st_ino in failed and is_reported_file(str(path.relative_to(folder)),
+                                                                 had_journal):
+                return True
+    return False
 
 
 def _is_still_full(node: Node, harm: Harm) -> bool:
@@ -66,9 +82,10 @@ def _look(cluster: Cluster, watch: Watch, harm: Harm, has_disk_error: bool) -> t
 def check_reported(cluster: Cluster, watch: Watch, harm: Harm) -> None:
     """The harm is the only one, and has just begun. It lasts until this function returns."""
     began_at = time.monotonic()
-    time.sleep(TOLD_S / 2)  # a disk fails only at its next sync, and the report needs time as well
-    has_disk_error = harm.kind == "eio" and _has_lasting_error(cluster.nodes[harm.node], harm)
-    time.sleep(TOLD_S / 2 + cluster.plan.later_s)
+    # A disk fails only at its next sync, and the report needs time as well.
+    has_disk_error = harm.kind == "eio" and _await_lasting_error(cluster.nodes[harm.node], harm,
+                                                                 TOLD_S / 2)
+    time.sleep(began_at + TOLD_S + cluster.plan.later_s - time.monotonic())
     if harm.kind == "hang" and cluster.plan.has_write_caching:
         time.sleep(CHECKPOINT_S)  # there may be no sync before the next checkpoint
     while True:
