@@ -245,7 +245,8 @@ static bool lease_recall(const struct demotions *d, struct watched *w, enum reca
 static bool begins_to_fail_over(const struct demotions *d, const struct image *img,
                                 const struct image_broker *b, int64_t now_ms)
 {
-    if (!d->suspect || b->demotion.fails_over || b->shutting_down)
+    if (!d->suspect || b->demotion.fails_over || b->shutting_down ||
+        level_of(img) < LEVEL_MILD_DEMOTIONS)
         return false;
     struct health_view view = view_new(d, img, now_ms);
     bool fails_over = health_judge(&view, view_find(&view, b->node_id)).fails_over;
