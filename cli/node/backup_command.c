@@ -1,4 +1,5 @@
 /* millrace backup, restore and tier verify. The work is done in broker/features/backup/. */
+#include <errno.h>
 #include <sys/stat.h>
 
 #include "broker/core/requests/descriptors.h"
@@ -10,16 +11,38 @@
 #include "cli/commands.h"
 #include "cli/node/folder_owner.h"
 #include "cli/node/knock.h"
+#include "cli/node/node_channel.h"
 #include "cli/node/node_file.h"
 #include "cli/node/store_options.h"
 #include "cli/output/say.h"
 #include "proto/base/logging.h"
 #include "proto/text/names.h"
 
+#define CONNECT_MS 3000
+#define ANSWER_MS  15000 /* enough for a frozen broker, and then for an election */
+
 static void prepare(void)
 {
     log_set_level(LOG_LEVEL_ERROR);
     descriptors_raise(); /* all segments of a partition are open at once */
+}
+
+/* The CONTROLLER listener also answers while the node is cut off, or loads its logs. */
+static int node_ask(const struct config *c, const struct copy_metadata_request *in,
+                    struct arena *arena, struct copy_metadata_response *out)
+{
+    const struct listener_address *at =
+        c->controller.port != 0 ? &c->controller : node_channel_listener(c);
+    struct channel *channel = NULL;
+    struct buffer why = {0};
+    int err = node_channel_open(c, at, CONNECT_MS, &channel, &why) == 0 ? 0 : -ENOTCONN;
+    if (err == 0 && channel_version(channel, API_COPY_METADATA, 0) < 0)
+        err = -ENOTSUP;
+    if (err == 0 && channel_ask(channel, API_COPY_METADATA, 0, in, arena, out, ANSWER_MS) != 0)
+        err = -ETIMEDOUT;
+    channel_close(channel);
+    buffer_deinit(&why);
+    return err;
 }
 
 int run_backup(struct cluster *c, const struct args *a)
@@ -30,7 +53,7 @@ int run_backup(struct cluster *c, const struct args *a)
     prepare();
     int rc = node_file_read(&config, a);
     if (rc == 0)
-        rc = backup_run(&config, a->words.items[1], arg(a, "link-dest"));
+        rc = backup_run(&config, a->words.items[1], arg(a, "link-dest"), node_ask);
     config_deinit(&config);
     return rc == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

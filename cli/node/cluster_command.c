@@ -4,12 +4,12 @@
 #include <signal.h>
 #include <stdio.h>
 
-#include "broker/core/net/tls.h"
 #include "broker/node.h"
 #include "cli/admin/operate.h"
 #include "cli/commands.h"
 #include "cli/node/folder_owner.h"
 #include "cli/node/new_password.h"
+#include "cli/node/node_channel.h"
 #include "cli/node/node_file.h"
 #include "coord/quorum/sql.h"
 
@@ -19,43 +19,13 @@
 
 /* --- connecting --- */
 
-/* Returns the inter-broker listener. If that or the CONTROLLER listener uses TLS, or if there are
- * ACLs, it is the CONTROLLER listener, where a node also speaks Kafka's protocol. */
-static const struct listener_address *listener_to_ask(const struct config *c)
-{
-    for (int i = 0; i < c->listeners_count; i++)
-        if (strcasecmp(c->listeners[i].name, c->inter_broker_listener) == 0 &&
-            c->listeners[i].security_protocol == SECURITY_PLAINTEXT &&
-            c->controller.security_protocol == SECURITY_PLAINTEXT &&
-            config_text(c, CONFIG_AUTHORIZER) == NULL)
-            return &c->listeners[i];
-    return &c->controller;
-}
-
-static const char *host_of(const struct listener_address *a)
-{
-    bool any = a->host[0] == '\0' || strcmp(a->host, "0.0.0.0") == 0 || strcmp(a->host, "::") == 0;
-    return any ? "127.0.0.1" : a->host;
-}
-
 static int listener_connect(struct operating *o, const struct listener_address *a)
 {
-    static struct tls *tls; /* kept until the process ends */
-    const struct config *config = o->arg;
-    bool optional = config_number(config, CONFIG_QUORUM_PLAINTEXT) != 0;
-    const char *host = host_of(a);
+    const char *host = node_channel_host(a);
     struct buffer why = {0};
-    signal(SIGPIPE, SIG_IGN);
-    if (a->security_protocol == SECURITY_SSL && tls == NULL &&
-        tls_new_for_nodes(config, true, optional, &tls) < 0)
+    int rc = node_channel_open(o->arg, a, CONNECT_MS, &o->cluster->first, &why);
+    if (rc == -ENOKEY)
         return STATUS_DENIED;
-    struct login_rules rules = {.connect_ms = CONNECT_MS, .tls = tls};
-    int rc = channel_open(&rules, host, a->port, &o->cluster->first, &why);
-    if (rc < 0 && rc != -ETIMEDOUT && tls != NULL && optional) {
-        rules.tls = NULL; /* the node runs without TLS until it is restarted */
-        buffer_clear(&why);
-        rc = channel_open(&rules, host, a->port, &o->cluster->first, &why);
-    }
     /* A second sentence has advice on a client's options. */
     const uint8_t *end = rc < 0 ? memmem(why.data, why.size, ". ", 2) : NULL;
     if (rc < 0)
@@ -67,20 +37,20 @@ static int listener_connect(struct operating *o, const struct listener_address *
 
 static int node_connect(struct operating *o)
 {
-    return listener_connect(o, listener_to_ask(o->arg));
+    return listener_connect(o, node_channel_listener(o->arg));
 }
 
 /* A node accepts no clients while it waits for its quorum, but its CONTROLLER listener answers. */
 static int status_connect(struct operating *o)
 {
     const struct config *config = o->arg;
-    const struct listener_address *a = listener_to_ask(config);
+    const struct listener_address *a = node_channel_listener(config);
     if (a == &config->controller || config->controller.port == 0)
         return node_connect(o);
     signal(SIGPIPE, SIG_IGN);
     struct buffer why = {0};
-    int rc = channel_open(&(struct login_rules){.connect_ms = STARTING_MS}, host_of(a), a->port,
-                          &o->cluster->first, &why);
+    int rc = channel_open(&(struct login_rules){.connect_ms = STARTING_MS}, node_channel_host(a),
+                          a->port, &o->cluster->first, &why);
     buffer_deinit(&why);
     return rc == 0 ? STATUS_DONE : listener_connect(o, rc == -ETIMEDOUT ? &config->controller : a);
 }

@@ -19,6 +19,7 @@ static const char TABLES[] =
     "CREATE TABLE backup(format INTEGER, node_id INTEGER, taken_ms INTEGER);"
     "CREATE TABLE backup_logs(topic_id BLOB, partition INTEGER, disk INTEGER, bytes INTEGER,"
     " cleaned_offset INTEGER, PRIMARY KEY(topic_id, partition)) WITHOUT ROWID;"
+    "CREATE TABLE backup_pauses(node_id INTEGER, id INTEGER);"
     "CREATE TABLE" ENDS ";";
 
 /* `of` is the file of the backup: "main", or "other" if it is attached. */
@@ -116,6 +117,9 @@ int backup_file_finish(const char *path, const struct backup_file *file)
         buffer_printf(&sql, "%d, %" PRId64 ", %" PRId64 ");", log->disk, log->bytes,
                       log->cleaned_offset);
     }
+    FOR_EACH (pause, file->pauses.items, file->pauses.count)
+        buffer_printf(&sql, "INSERT INTO backup_pauses VALUES(%d, %" PRId64 ");", pause->node_id,
+                      pause->id);
     buffer_printf(&sql, "%s", COPIES_LEAD("main"));
     return change(path, &sql);
 }
@@ -207,6 +211,21 @@ static const char *read_mirrored(sqlite3_stmt *row, struct backup_file *out)
     return NULL;
 }
 
+static const char *read_pause(sqlite3_stmt *row, struct backup_file *out)
+{
+    vec_push(&out->pauses,
+             ((struct backup_pause){sqlite3_column_int(row, 0), sqlite3_column_int64(row, 1)}));
+    return NULL;
+}
+
+int64_t backup_file_pause(const struct backup_file *file, int32_t node_id)
+{
+    FOR_EACH (pause, file->pauses.items, file->pauses.count)
+        if (pause->node_id == node_id)
+            return pause->id;
+    return 0;
+}
+
 static const char *read_txn(sqlite3_stmt *row, struct backup_file *out)
 {
     struct txn *t;
@@ -243,6 +262,8 @@ int backup_file_read(const char *path, struct backup_file *out)
         wrong = read_rows(
             db, database_lacks_table(db, "backup_ends") ? LOGS_WITHOUT_ENDS : LOGS_WITH_ENDS,
             read_log, out);
+    if (wrong == NULL && !database_lacks_table(db, "backup_pauses"))
+        wrong = read_rows(db, "SELECT node_id, id FROM backup_pauses", read_pause, out);
     if (wrong == NULL)
         wrong = read_rows(db, "SELECT transactional_id, value FROM transactions", read_txn, out);
     if (wrong != NULL)
@@ -281,6 +302,7 @@ void backup_file_deinit(struct backup_file *file)
     FOR_EACH (log, file->logs.items, file->logs.count)
         free(log->topic);
     vec_deinit(&file->logs);
+    vec_deinit(&file->pauses);
     MAP_FOR_EACH (entry, &file->txns)
         txn_free(entry->value);
     map_deinit(&file->txns);

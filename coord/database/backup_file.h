@@ -1,7 +1,8 @@
 /*
- * The file metadata.sqlite of a backup: a snapshot of the cluster's metadata, and three more
- * tables. `backup` says which node made it and when, `backup_logs` what was copied, and
- * `backup_ends` what the logs had before the snapshot. Backups of older versions lack the last one.
+ * The file metadata.sqlite of a backup: a snapshot of the cluster's metadata, and four more
+ * tables. `backup` says which node made it and when, `backup_logs` what was copied, `backup_ends`
+ * what the logs had before the snapshot, and `backup_pauses` which nodes had paused compaction by
+ * then. Backups of older versions lack the last two.
  *
  * Functions that fail print the reason to standard error and return -errno.
  */
@@ -23,6 +24,12 @@ struct backup_log {
     int32_t own_epoch;  /* not 0: batches of lower leader epochs came through a mirror */
 };
 
+/* See replication/replicas/cleaner_pause.h. That of the backup's own node lasted until its end. */
+struct backup_pause {
+    int32_t node_id;
+    int64_t id;
+};
+
 struct backup_file {
     int32_t node_id;
     int64_t taken_ms;
@@ -31,8 +38,9 @@ struct backup_file {
     char cluster_id[64];
     int64_t brokers_count, partitions_count; /* of the whole cluster */
     VEC(struct backup_log) logs;             /* the replicas of the node */
-    struct map own_epochs;                   /* for backup_file_own_epoch() */
-    struct map txns;                         /* producer id -> struct txn */
+    VEC(struct backup_pause) pauses;
+    struct map own_epochs; /* for backup_file_own_epoch() */
+    struct map txns;       /* producer id -> struct txn */
 };
 
 /* Turns a snapshot into the file of a backup that has no logs yet. */
@@ -48,6 +56,8 @@ const struct backup_log *backup_file_find(const struct backup_file *file, const 
 /* As in struct backup_log, but for any partition of the cluster. */
 int32_t backup_file_own_epoch(const struct backup_file *file, struct uuid topic_id,
                               int32_t partition);
+/* Returns the id of this node's pause, or 0. */
+int64_t backup_file_pause(const struct backup_file *file, int32_t node_id);
 int backup_file_copy(const char *from, const char *to) MUST_CHECK;
 /* Lets the copies of another node's backup lead as well, where `path` has that node in sync. */
 int backup_file_join(const char *path, const char *other) MUST_CHECK;

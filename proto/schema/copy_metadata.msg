@@ -4,9 +4,11 @@ versions 0
 flexible 0+
 
 request
-  position       int64  # 0: take a new snapshot. -1: only note purges_wait_ms
+  position       int64  # 0: take a new snapshot. -1: only note purges_wait_ms. -2: only pause
   id             int64  # of the snapshot, for the later parts
   purges_wait_ms int32  tag=0  # for so long DeleteRecords waits on this broker
+  pause_ms       int32  tag=1  # compaction pauses for so long from now on; 0 ends the pause
+  begins_backup  bool   tag=2  # the other brokers pause too, and then this node catches up
 
 response
   error_code  int16  # SNAPSHOT_NOT_FOUND: it was replaced. POLICY_VIOLATION: it has secrets
@@ -14,3 +16,6 @@ response
   sealed      bool   # it is encrypted with remote.storage.restore.key
   size        int64
   part        bytes
+  pauses      []cleaner_pause  tag=0  # of the nodes that have answered; this one comes first
+    node_id   int32
+    id        int64

@@ -14,6 +14,7 @@
 #include "replication/log/cleanup/age_clock.h"
 #include "replication/partition/partition_holds.h"
 #include "replication/partition/partition_purges.h"
+#include "replication/replicas/cleaner_pause.h"
 #include "replication/replicas/mending.h"
 #include "replication/replicas/replicas_internal.h"
 
@@ -151,7 +152,7 @@ static int compact_replica(struct cleaner *cleaner, struct replica *r, int64_t n
     int64_t started_ms = clock_monotonic_ms();
     mutex_lock(&r->lock);
     options.keeps_tombstones = !may_purge(cleaner, r);
-    if (dirty_ratio(r, now_ms) >= 0)
+    if (dirty_ratio(r, now_ms) >= 0 && !cleaner_is_paused(cleaner->replicas))
         work.compaction = compaction_begin(replica_log(r), &options, now_ms,
                                            partition_compactable_end(r->partition));
     mutex_unlock(&r->lock);

@@ -166,6 +166,7 @@ static void replicas_free(struct replicas *rs)
     file_cache_unref(rs->file_table.files);
     traffics_deinit(&rs->traffics);
     vec_deinit(&rs->busy.keys);
+    mutex_deinit(&rs->pause_lock);
     mutex_deinit(&rs->busy_lock);
     mutex_deinit(&rs->lock);
     stripes_deinit(&rs->finders);
@@ -195,6 +196,7 @@ enum error_code replicas_open(const struct replicas_options *options, const stru
     mutex_init_brief(&rs->lock);
     stripes_init(&rs->finders);
     mutex_init(&rs->busy_lock);
+    mutex_init_brief(&rs->pause_lock);
     rs->measurer = work_queue_new("strays", 1);
     rs->shelf = shelf_new();
     rs->ticking = true;

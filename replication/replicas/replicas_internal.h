@@ -215,11 +215,13 @@ struct replicas {
     /* Guarded by lock. Log folders for replicas that do not exist yet: struct replica_key -> index
      * + 1. */
     struct map wanted_dirs;
-    _Atomic bool scrub_now;       /* damage was found, which the scrubber has to heal */
-    _Atomic bool checkpoint_now;  /* write the checkpoints at the next tick */
-    struct cleaner *cleaner;      /* NULL: not enabled */
-    struct scrubber *scrubber;    /* NULL: not enabled */
-    _Atomic int64_t broker_epoch; /* for the clean-shutdown markers; -1: unknown */
+    _Atomic bool scrub_now;           /* damage was found, which the scrubber has to heal */
+    _Atomic bool checkpoint_now;      /* write the checkpoints at the next tick */
+    struct cleaner *cleaner;          /* NULL: not enabled */
+    struct mutex pause_lock;          /* for the next line; taken last */
+    int64_t pause_id, pause_until_ms; /* cleaner_pause.h */
+    struct scrubber *scrubber;        /* NULL: not enabled */
+    _Atomic int64_t broker_epoch;     /* for the clean-shutdown markers; -1: unknown */
     _Atomic int64_t stray_folders, stray_bytes; /* strays_measure() */
     _Atomic bool stopping;
 };

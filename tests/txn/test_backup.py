@@ -99,13 +99,14 @@ def test_cut_does_not_take_the_only_value_of_a_compacted_key(alone, tmp_path):
     oldest = min(cluster.data(1).glob("state-0/*.log"))
     until(lambda: b"1" * 100 not in oldest.read_bytes(), what="a compaction")
     millrace("backup", cluster, 1, late)
-    # Simulates a slow backup: the metadata of the early one with the log of the late one.
+    # Simulates a slow backup of release 0.4.0: the early metadata with the late log.
     shutil.copy(early / "metadata.sqlite", late)
     (late / "checksums").unlink()
     segments = list(late.glob("state-0/*.log"))
 
     def restore_with(*words, status=0):
         with contextlib.closing(sqlite3.connect(late / "metadata.sqlite")) as db, db:
+            db.execute("DROP TABLE IF EXISTS backup_pauses")
             db.execute("UPDATE backup_logs SET bytes=?",
                        [sum(file.stat().st_size for file in segments)])
         lose_everything(cluster)

@@ -23,7 +23,8 @@
  *   decide where they can. Clocks are asked only about the markers of older software, and in doubt
  *   the marker stays, because a wrong cut loses all later records.
  * - Compaction has removed older values in favor of records that are cut. Those keys would have no
- *   value left. So no later transaction ends the walk below the cleaned offset, and
+ *   value left. So a backup pauses compaction on all brokers before it takes the metadata. For
+ *   logs that had no such pause, no later transaction ends the walk below the cleaned offset, and
  *   cut_loses_keys() tells the caller of what remains.
  * - The state of a queue says that a job is finished, and the job's result is in no log. So that
  *   state is cut the other way, to what is surely older than the metadata.
@@ -112,7 +113,10 @@ static void see_transactional(struct backup_cut *cut, const struct batch_header 
 {
     const struct txn *t = map_find(&cut->metadata->txns, MAP_KEY(h->producer_id));
     /* Compacted records stay, because the older values of their keys are gone. */
-    if (cut->end_offset >= cut->log->cleaned_offset && is_later(cut, t, h, written_ms)) {
+    bool later = is_later(cut, t, h, written_ms);
+    bool stays = cut->end_offset < cut->log->cleaned_offset;
+    cut->keeps_later |= later && stays && !cut->was_paused && h->base_offset >= cut->end_before;
+    if (later && !stays) {
         cut->decided = true;
     } else if (batch_is_control(h)) {
         map_remove(&cut->unknown, MAP_KEY(h->producer_id));
@@ -144,6 +148,20 @@ static bool see_mirrored(struct backup_cut *cut, const struct batch_header *h)
     else if (h->records_count > 0)
         map_put(&cut->unknown, MAP_KEY(h->producer_id), of_source);
     return true;
+}
+
+struct backup_cut cut_of(const struct backup_file *first, const struct backup_file *own,
+                         const struct backup_log *log)
+{
+    const struct backup_log *same = backup_file_find(first, log->topic, log->partition);
+    bool known = same != NULL && uuid_equal(same->topic_id, log->topic_id);
+    int64_t pause = backup_file_pause(own, own->node_id);
+    return (struct backup_cut){.metadata = first,
+                               .log = log,
+                               .end_before = known ? same->end_before : 0,
+                               .same_node = own->node_id == first->node_id,
+                               .was_paused =
+                                   pause != 0 && pause == backup_file_pause(first, own->node_id)};
 }
 
 bool cut_is_of_queues(const struct backup_log *log)
@@ -183,7 +201,7 @@ bool cut_loses_keys(const struct backup_cut *cut, const struct log_copied *copie
 {
     /* The checkpoint shows a round of compaction only after the round has ended. A round may use
      * all closed segments. */
-    bool ran_meanwhile = copied->compacted_ms > 0 &&
+    bool ran_meanwhile = !cut->was_paused && copied->compacted_ms > 0 &&
                          copied->compacted_ms + CLOCKS_APART_MS >= cut->metadata->taken_ms;
     int64_t used_end = MAX(cut->log->cleaned_offset, ran_meanwhile ? copied->closed_end : 0);
     return cut->bytes < cut->seen_bytes && cut->end_offset < used_end;

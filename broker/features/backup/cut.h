@@ -15,12 +15,13 @@
 #include "proto/records.h"
 #include "replication/copy/log_copy.h"
 
-/* The caller sets the first five fields and zeroes the others. */
+/* The caller sets the first six fields and zeroes the others. */
 struct backup_cut {
     const struct backup_file *metadata;
     const struct backup_log *log;
     int64_t end_before; /* records below it are older than the metadata */
     bool same_node;     /* the log and the metadata are from one backup */
+    bool was_paused;    /* no compaction began between the metadata and the copy of the log */
     /* Only a leader from this epoch on can have written below end_before after the metadata was
      * taken. 0: any can, because the metadata is a node's own, which may be old. */
     int32_t next_leader_epoch;
@@ -28,10 +29,14 @@ struct backup_cut {
     struct map ended;   /* producers whose ending transaction has its marker here already */
     bool has_own;       /* of a former mirror: a batch came after the failover's markers */
     bool decided;
+    bool keeps_later; /* a later transaction stays, because it is compacted */
     int64_t seen_bytes;
     int64_t bytes, end_offset; /* what is kept of the batches so far */
 };
 
+/* For a log of the node's backup `own`, with the metadata of the backup that began first. */
+struct backup_cut cut_of(const struct backup_file *first, const struct backup_file *own,
+                         const struct backup_log *log);
 bool cut_is_of_queues(const struct backup_log *log);
 /* Call this for each batch of the log, in order. written_ms is the time of its file. */
 void cut_see(struct backup_cut *cut, const struct batch_header *h, int64_t written_ms);

@@ -241,13 +241,8 @@ struct pass {
 
 static struct pass pass_of(const struct restoring *r, const struct backup_log *log)
 {
-    const struct backup_log *first = backup_file_find(&r->first, log->topic, log->partition);
-    bool known = first != NULL && uuid_equal(first->topic_id, log->topic_id);
-    struct backup_cut cut = {.metadata = &r->first,
-                             .log = log,
-                             .end_before = known ? first->end_before : 0,
-                             .same_node = r->own.node_id == r->first.node_id};
-    return (struct pass){.cut = cut, .next_offset = -1, .gap_bytes = INT64_MAX};
+    return (struct pass){
+        .cut = cut_of(&r->first, &r->own, log), .next_offset = -1, .gap_bytes = INT64_MAX};
 }
 
 static void on_batch(void *arg, const struct batch_header *h)
@@ -370,6 +365,13 @@ static int restore_log(struct restoring *r, struct backup_log *log)
         err = add_front(r, log, to, &p);
     note_end(r, log, p.copied.end_offset);
     bool of_queues = cut_is_of_queues(log);
+    if (err == 0 && p.cut.keeps_later && !r->options->uncut) {
+        progress_clear();
+        fprintf(stderr,
+                "millrace: %s-%d was compacted after the first backup began, so it keeps its part "
+                "of newer transactions\n",
+                log->topic, log->partition);
+    }
     if (err != 0 || p.cut.bytes == p.copied.bytes || (r->options->uncut && !of_queues))
         return err;
     progress_clear();

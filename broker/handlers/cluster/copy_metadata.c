@@ -1,5 +1,6 @@
 /* CopyMetadata: the snapshot for `millrace backup create`. A node keeps one at a time, until its
- * last part was read. Secrets leave it encrypted, or over TLS to a super user. */
+ * last part was read. Secrets leave it encrypted, or over TLS to a super user. It also
+ * prepares the cluster for the backup of one node, which reads that node's files by itself. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -15,9 +16,12 @@
 #include "broker/observe/inspect/inspector.h"
 #include "coord/database/point_file.h"
 #include "proto/base/clock.h"
+#include "replication/replicas/cleaner_pause.h"
 
 #define PART_BYTES         (1 << 20)
 #define PURGES_WAIT_MS_MAX 10000
+#define PAUSE_MS_MAX       60000
+#define PEER_MS            3000 /* a frozen broker delays a backup by so long */
 
 static bool is_secret(struct slice name)
 {
@@ -83,6 +87,52 @@ static void fill(struct request *req)
     out->error_code = (int16_t)(err == ERR_NONE ? read_part(req, path) : err);
 }
 
+/* --- Before the backup of one node --- */
+
+static void peer_paused(void *arg, int32_t node_id, int err, const void *response)
+{
+    struct request *req = arg;
+    struct copy_metadata_response *out = req->out;
+    const struct copy_metadata_response *peer = response;
+    if (err == 0 && peer->pauses_count > 0)
+        out->pauses[out->pauses_count++] =
+            (struct copy_metadata_cleaner_pause){node_id, peer->pauses->id};
+}
+
+static void catch_up(struct request *req, void *arg)
+{
+    thread_assert(&NET);
+    (void)arg;
+    CHECK(request_catch_up(req)); /* the handler runs again */
+}
+
+static void peers_paused(void *arg)
+{
+    request_resume(arg, catch_up, NULL);
+}
+
+/* The pauses come first. So the metadata has every transaction that a compaction has used. */
+static void pause_begin(struct request *req) ON(NET)
+{
+    const struct copy_metadata_request *in = req->in;
+    struct copy_metadata_response *out = req->out;
+    int32_t self = req->parts->self->id;
+    struct copy_metadata_request same = {.position = -2,
+                                         .pause_ms = MIN(MAX(in->pause_ms, 0), PAUSE_MS_MAX)};
+    out->pauses = copy_metadata_cleaner_pause_array(&req->arena, req->image->brokers_count + 1);
+    if (req->parts->replicas != NULL)
+        out->pauses[out->pauses_count++] = (struct copy_metadata_cleaner_pause){
+            self, cleaner_pause(req->parts->replicas, same.pause_ms)};
+    if (!in->begins_backup) {
+        request_reply(req);
+        return;
+    }
+    request_hold(req);
+    peers_ask(req->node->peers, req->thread, req->image,
+              &(struct peers_question){API_COPY_METADATA, 0, &same, PEER_MS, self, peer_paused,
+                                       peers_paused, req});
+}
+
 HANDLER(copy_metadata)
 {
     thread_assert(&NET);
@@ -93,6 +143,10 @@ HANDLER(copy_metadata)
         atomic_store(&req->node->purges_wait_until_ms,
                      clock_monotonic_ms() + MIN(in->purges_wait_ms, PURGES_WAIT_MS_MAX));
         request_reply(req);
+    } else if (in->position == -2 && req->caught_up) {
+        request_reply(req);
+    } else if (in->position == -2) {
+        pause_begin(req);
     } else if (in->position != 0 || !request_catch_up(req)) {
         bool trusted = req->conn->tls != NULL && access_is_checked(req) &&
                        slice_is_null(access_principal(req));

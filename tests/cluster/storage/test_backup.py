@@ -260,3 +260,12 @@ def test_rest_of_a_damaged_backup_comes_back_by_the_steps_of_the_manual(saved, t
                status=int(harm is flip))
     keys = [key for _, key in read(cluster, "trimmed")]
     assert keys == ([b"b", b"d"] if harm in (flip, os.unlink) else [b"b", b"c", b"d"])
+
+
+def test_a_backup_pauses_compaction_also_on_brokers_with_tls_and_acls(make_cluster, tmp_path):
+    cluster = make_cluster(
+        0, authorizer_class_name="org.apache.kafka.metadata.authorizer.StandardAuthorizer")
+    cluster.up(3, secure=True)
+    millrace("backup", cluster, 2, tmp_path / "backup")
+    with contextlib.closing(sqlite3.connect(tmp_path / "backup/metadata.sqlite")) as db:
+        assert sorted(db.execute("SELECT node_id FROM backup_pauses")) == [(1,), (2,), (3,)]
