@@ -3,6 +3,7 @@
 
 #include "broker/core/requests/access.h"
 #include "coord/image/level.h"
+#include "coord/quorum/quorum.h"
 
 struct offsets_asked *offsets_asked_new(struct request *req, size_t count,
                                         const struct offsets_rules *rules)
@@ -74,10 +75,18 @@ void offsets_asked_add(struct offsets_asked *all, const struct image_topic *topi
     all->right[all->count++] = offset;
 }
 
-void offsets_asked_answer(const struct offsets_asked *all, enum error_code err)
+void offsets_asked_answer(const struct request *req, const struct offsets_asked *all,
+                          enum error_code err)
 {
     if (err == ERR_RECORD_LIST_TOO_LARGE)
         err = ERR_INVALID_COMMIT_OFFSET_SIZE;
-    for (int32_t i = 0; i < all->count; i++)
-        *all->results[i] = (int16_t)err;
+    enum error_code unknown =
+        all->rules.by_id ? ERR_UNKNOWN_TOPIC_ID : ERR_UNKNOWN_TOPIC_OR_PARTITION;
+    struct image *img = quorum_image(req->parts->quorum);
+    for (int32_t i = 0; i < all->count; i++) {
+        bool is_gone = err == ERR_NONE && img != all->image &&
+                       image_find_topic(img, all->right[i].topic) == NULL;
+        *all->results[i] = (int16_t)(is_gone ? unknown : err);
+    }
+    image_unref(img);
 }

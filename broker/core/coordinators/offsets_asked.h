@@ -38,8 +38,10 @@ enum error_code offsets_asked_topic(struct request *req, const struct offsets_as
  * move. */
 void offsets_asked_add(struct offsets_asked *all, const struct image_topic *topic,
                        enum error_code err, struct command_offset offset, int16_t *error_code);
-/* Writes the result of the commit to every offset that passed the checks. */
-void offsets_asked_answer(const struct offsets_asked *all, enum error_code err);
+/* Writes the result of the commit to every offset that passed the checks. One whose topic was
+ * deleted meanwhile gets an error: the metadata skips it, so an undelete would not have it. */
+void offsets_asked_answer(const struct request *req, const struct offsets_asked *all,
+                          enum error_code err);
 
 /* Defines API_offsets(), which checks all offsets of a request and fills the answer's topics. Both
  * requests have the same topics, but the generated structs are different ones. */

@@ -12,7 +12,7 @@ static void committed(struct request *req, void *arg, enum error_code err, struc
 {
     (void)arg, (void)value;
     thread_assert(&NET);
-    offsets_asked_answer(req->state,
+    offsets_asked_answer(req, req->state,
                          err == ERR_REQUEST_TIMED_OUT ? ERR_COORDINATOR_NOT_AVAILABLE : err);
     request_reply(req);
 }

@@ -39,7 +39,7 @@ static void committed(struct request *req, void *arg, enum error_code err, struc
         groups_commit_txn(req->node->groups, req, &c->who, &c->command, committed);
         return;
     }
-    offsets_asked_answer(c->all, error_of(err));
+    offsets_asked_answer(req, c->all, error_of(err));
     request_reply(req);
 }
 

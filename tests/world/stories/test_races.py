@@ -4,6 +4,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 from commands import run_at
 from millrace_cluster import until
+from model import MODEL, MS
 from raw import api, groups
 
 UNKNOWN_TOPIC_OR_PARTITION, COORDINATOR_LOAD_IN_PROGRESS = 3, 14
@@ -20,6 +21,20 @@ def test_who_deletes_a_topic_second_hears_that_its_name_is_unknown(cluster):
     with ThreadPoolExecutor() as pool:
         errors = sorted(pool.map(delete, cluster.ids()))
     assert errors == [0, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_OR_PARTITION]
+
+
+def test_a_commit_that_follows_the_deletion_of_its_topic_is_not_acknowledged(cluster):
+    """The coordinator has not heard of the deletion yet. An undelete would lack this commit."""
+    topic, controller = cluster.create_topic("orders"), cluster.controller()
+    group = next(name for name in "abcdefghijkl" if cluster.coordinator(name) != controller)
+    cluster.commit(group, topic, 1)
+    coordinator = cluster.coordinator(group)
+    MODEL.links[controller][coordinator].delay_ns = 200 * MS
+    with cluster.connect(controller) as conn, cluster.connect(coordinator) as late:
+        with ThreadPoolExecutor() as pool:
+            pool.submit(api.delete_topics, conn, [topic])
+            until(lambda: not cluster.seen_by(controller, topic))
+            assert groups.offset_commit(late, group, topic, 2) == UNKNOWN_TOPIC_OR_PARTITION
 
 
 def test_group_list_waits_for_a_broker_that_is_taking_groups_over(make_cluster):
