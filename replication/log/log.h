@@ -358,6 +358,7 @@ bool log_may_expire(const struct log_config *config, int64_t end_offset, int64_t
 
 struct log_limits {
     int64_t ms, bytes; /* -1: none */
+    bool is_local;     /* they are local.retention.*, for which log_may_expire() is not asked */
 };
 /* local.retention.*, as far as it keeps less than retention.* does. */
 struct log_limits log_local_limits(const struct log_config *config);

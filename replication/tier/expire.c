@@ -10,7 +10,6 @@
 struct walk {
     struct job *job;
     struct log_limits limits;
-    bool is_local; /* the limits are local.retention.* */
     int64_t start_offset;
     int64_t total_bytes; /* of what was not passed yet */
     int64_t dropped_bytes, dropped_objects;
@@ -22,7 +21,7 @@ static bool is_past(const struct walk *w, int64_t end_offset, int64_t newest_ms,
 {
     struct age age = w->job->options->age;
     bool is_old = age.expires && w->limits.ms >= 0 && age.ms - newest_ms > w->limits.ms &&
-                  (w->is_local || log_may_expire(&w->job->config, end_offset, age.ms));
+                  (w->limits.is_local || log_may_expire(&w->job->config, end_offset, age.ms));
     bool is_surplus = w->limits.bytes >= 0 && w->total_bytes - bytes >= w->limits.bytes;
     return end_offset <= w->job->held_offset && (is_old || is_surplus);
 }
@@ -117,7 +116,6 @@ static bool nothing_is_due(const struct walk *w)
 int expire_first_kept(struct job *job, struct log_limits limits, int64_t *end_offset)
 {
     struct walk w = walk_begin(job, limits);
-    w.is_local = true;
     int err = pass_entries(&w, job->index.entries);
     *end_offset = err != 0 ? w.start_offset : w.stopped ? w.oldest.end_offset : INT64_MAX;
     return err;
@@ -140,7 +138,7 @@ static int commit(struct job *job, const struct walk *w, const struct tier_index
 int expire_run(struct job *job)
 {
     const struct log_config *c = &job->config;
-    struct log_limits whole = {c->retention_ms, c->retention_bytes}, none = {-1, -1};
+    struct log_limits whole = {c->retention_ms, c->retention_bytes, false}, none = {-1, -1, false};
     struct walk w = walk_begin(job, c->delete_enabled ? whole : none);
     struct tier_index index = job->index;
     int err = 0, first = 0, count = tier_entries_count(index.entries);

@@ -28,17 +28,17 @@ struct log_limits log_local_limits(const struct log_config *c)
     const struct log_tier_config *t = &c->tier;
     return (struct log_limits){
         c->delete_enabled && t->local_ms == c->retention_ms ? -1 : t->local_ms,
-        c->delete_enabled && t->local_bytes == c->retention_bytes ? -1 : t->local_bytes};
+        c->delete_enabled && t->local_bytes == c->retention_bytes ? -1 : t->local_bytes, true};
 }
 
 /* How much of the log stays on this disk. */
 static struct log_limits limits_of(const struct log_config *config)
 {
     if (config->tier.enabled)
-        return (struct log_limits){config->tier.local_ms, config->tier.local_bytes};
+        return (struct log_limits){config->tier.local_ms, config->tier.local_bytes, true};
     return config->delete_enabled
-               ? (struct log_limits){config->retention_ms, config->retention_bytes}
-               : (struct log_limits){-1, -1};
+               ? (struct log_limits){config->retention_ms, config->retention_bytes, false}
+               : (struct log_limits){-1, -1, false};
 }
 
 /* A record from the future does not keep a segment on the disk that the store has, too. */
@@ -61,8 +61,7 @@ static bool is_expired(const struct log *log, const struct segment *seg, int64_t
 {
     if (limits.ms < 0 || age_of(log, seg, now_ms) <= limits.ms)
         return false;
-    /* With a tier, only the copy on this disk expires here. */
-    return log->config.tier.enabled || log_may_expire(&log->config, seg->end_offset, now_ms);
+    return limits.is_local || log_may_expire(&log->config, seg->end_offset, now_ms);
 }
 
 static const char *reason_to_go(const struct log *log, const struct segment *seg, int64_t now_ms,

@@ -542,6 +542,20 @@ LOG_TEST(retention_by_time_spares_what_is_above_the_high_watermark)
     log_close(log);
 }
 
+/* A partition that leaves its tier waits for that. */
+LOG_TEST(local_retention_does_not_count_anew_after_a_restore)
+{
+    struct log_config config = small_segments();
+    config.retention_ms = 100000;
+    config.retention_from_ms = 1900;
+    config.tier = (struct log_tier_config){.local_ms = 500, .local_bytes = -1};
+    struct log *log = open_new(&config);
+    for (int i = 0; i < 100; i++)
+        append(log, 2, 0);
+    assert_int_equal(log_due_end(log, log_local_limits(&config), 2000, true), 200);
+    log_close(log);
+}
+
 /* A node may have thousands of logs that were created and never written. Files beyond the limit of
  * open files are closed, and a file with unsynced bytes is synced first. */
 LOG_TEST(a_log_without_records_has_nothing_to_sync)
