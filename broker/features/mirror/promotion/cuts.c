@@ -176,11 +176,12 @@ bool cuts_plan(struct mirror_task *task, const struct image_topic *topic,
                bool restored, struct cut_plan *out)
 {
     int32_t count = topic->partitions_count, uncounted = 0;
+    const char *earlier = out->anew;
     *out = (struct cut_plan){.ends = {topic->id, theirs->topic_id,
                                       TASK_ARRAY(task, struct command_mirror_end, count), count}};
     out->kept = out->ends;
     out->kept.ends = TASK_ARRAY(task, struct command_mirror_end, count);
-    const char *why = ends_take(topic, theirs, restored, out->ends.ends);
+    const char *why = ends_take(topic, theirs, restored, out->ends.ends) ?: earlier;
     const int64_t *cuts = cuts_find(task, topic, out->ends.ends, progress);
     bool tiered = has_tier(task->img, topic);
     for (int32_t i = 0; i < count; i++) {
@@ -200,12 +201,12 @@ bool cuts_plan(struct mirror_task *task, const struct image_topic *topic,
     if (why == NULL && tiered && out->removed > 0 && !tier_check(task, topic, out, &why))
         return false;
     out->uncounted = uncounted;
-    out->anew = why != NULL;
-    if (out->removed > 0 && !out->anew)
+    out->anew = why;
+    if (out->removed > 0 && why == NULL)
         task_note(task,
                   "Topic " SLICE_FMT
                   " has %lld offsets that the other cluster never got. Each replica sets "
                   "them aside, in a folder that ends with -stray.",
                   SLICE_ARG(topic->name), (long long)out->removed);
-    return !out->anew || anew_tell(task, topic, out->removed, why);
+    return why == NULL || anew_tell(task, topic, out->removed, why);
 }

@@ -22,7 +22,7 @@ struct cut_plan {
     struct command_mirrored kept; /* only offsets: where the logs end after the cut */
     int64_t removed;              /* offsets that the other site never got */
     int32_t uncounted;            /* partitions whose leader here does not say how many */
-    bool anew;                    /* it cannot be cut, so it is set aside as a whole */
+    const char *anew;             /* why it is set aside as a whole; NULL: it is cut */
 };
 #define ANEW_KEPT_DAYS 30
 
@@ -30,7 +30,9 @@ struct cut_plan {
 bool cuts_can_set_aside(const struct mirror_task *task, const struct image_topic *topic);
 
 /* Plans how `topic` follows its promoted copy, and says what that gives up. `restored`: this
- * cluster was restored since the copy was made. Returns false after a problem. */
+ * cluster was restored since the copy was made. Returns false after a problem.
+ * `out` is zeroed, or has an earlier plan. A topic that was to be copied anew remains so, because
+ * nobody was asked about its old records, which following would delete. */
 bool cuts_plan(struct mirror_task *task, const struct image_topic *topic,
                const struct mirror_facts_topic *theirs, const struct progress *progress,
                bool restored, struct cut_plan *out);

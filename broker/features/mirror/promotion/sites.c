@@ -46,6 +46,7 @@ struct turning {
     const struct mirror_facts_response *facts;  /* of the last look */
     const struct image_topic **namesakes;       /* they are set aside as a whole */
     int32_t namesakes_count;
+    struct cut_plan *plans; /* the last ones, one for each pair */
 };
 
 const struct mirror_facts_response *facts_ask(struct mirror_task *task,
@@ -386,7 +387,9 @@ static bool uncounted_tell(struct turning *t, const struct image_topic *topic, i
 static struct cut_plan *plans_make(struct turning *t)
 {
     struct mirror_task *task = t->task;
-    struct cut_plan *plans = TASK_ARRAY(task, struct cut_plan, t->count);
+    if (t->plans == NULL)
+        t->plans = TASK_ARRAY(task, struct cut_plan, t->count);
+    struct cut_plan *plans = t->plans;
     struct slice copied = former_setting(t, MIRROR_GENERATION);
     long long generation = image_tier_generation(task->img), removed = 0;
     bool restored = copied.size > 0 &&
@@ -434,7 +437,7 @@ static bool starts_tell(struct turning *t, const struct cut_plan *plans)
     struct following *all = TASK_ARRAY(t->task, struct following, t->count);
     int32_t count = 0;
     for (int32_t i = 0; i < t->count; i++)
-        if (!plans[i].anew)
+        if (plans[i].anew == NULL)
             all[count++] = (struct following){t->pairs[i].ours, plans[i].kept.ends,
                                               plans[i].removed > 0 || plans[i].uncounted > 0};
     bool logs = starts_compare(t->task, all, count, t->accepted);
@@ -517,7 +520,7 @@ static bool all_set_aside(struct turning *t, const struct cut_plan *plans)
     FOR_EACH (topic, t->namesakes, t->namesakes_count)
         topics[count++] = *topic;
     for (int32_t i = 0; i < t->count; i++)
-        if (plans[i].anew)
+        if (plans[i].anew != NULL)
             topics[count++] = t->pairs[i].ours;
     if (!offsets_note_deleted(t->task, topics, count))
         return false;
@@ -536,7 +539,7 @@ static bool follow(struct turning *t)
     if (plans == NULL || !state_hand_over(t, t->turn->topics, t->count) || !all_set_aside(t, plans))
         return false;
     for (int32_t i = 0; i < t->count; i++) {
-        if (!plans[i].anew && t->pairs[i].step == STEP_FOLLOW)
+        if (plans[i].anew == NULL && t->pairs[i].step == STEP_FOLLOW)
             ends[count++] = plans[i].ends;
         if (plans[i].removed > 0)
             kept[cut++] = plans[i].kept;
