@@ -33,7 +33,8 @@ class Queue:
     """The share group of one topic. Jobs are named by their values."""
     settings: dict
     waiting: set = field(default_factory=set)
-    may_repeat: set = field(default_factory=set)  # finished, but before a restore or a turn
+    may_repeat: set = field(default_factory=set)  # once; finished before a restore or a turn
+    finished_at: dict = field(default_factory=dict)
 
 
 @dataclasses.dataclass(eq=False)
@@ -86,9 +87,16 @@ class Topic:
         if self.queue:
             self.queue.waiting |= {r.value for r in records}
 
-    def let_jobs_repeat(self):
-        if self.queue:
-            self.queue.may_repeat = {r.value for r in self.records}
+    def let_jobs_repeat(self, since):
+        """A partition may begin again at its oldest job that was unfinished at that time."""
+        if not (queue := self.queue):
+            return
+        for partition in range(self.partitions):
+            jobs = [r for r in self.records if r.partition == partition]
+            unfinished = [r for r in jobs if r.value in queue.waiting | queue.may_repeat
+                          or queue.finished_at.get(r.value, 0) > since]
+            first = min((r.offset for r in unfinished if r.offset is not None), default=math.inf)
+            queue.may_repeat |= {r.value for r in jobs if r.offset is None or r.offset >= first}
 
 
 @dataclasses.dataclass
@@ -106,6 +114,7 @@ class Promises:
     quotas: dict = field(default_factory=dict)  # bytes a second, by user
     schemas: dict = field(default_factory=dict)  # versions, by subject and number
     levels: dict = field(default_factory=dict)  # of compatibility, by subject
+    moment: float = math.inf  # of `as_of`
 
     def records(self):
         return [r for topic in self.topics.values() for r in topic.records]
@@ -119,6 +128,7 @@ class Promises:
         """Returns a copy in which all that clients did after the moment may be missing. If it
         `tears`, that also goes for a part of a transaction."""
         promises = copy.deepcopy(self)
+        promises.moment = moment
         promises.forget_commits(moment)
         for topic in promises.topics.values():
             if topic.transacted_at > moment:
@@ -156,6 +166,7 @@ class World:
         self.copy = None  # mirrors it
         self.lost = None  # was lost in a failover
         self.lost_topics = {}  # as they were promised there, by name
+        self.compared = 0  # the counter, when the copy last had everything
         self.refusals = set()  # words of the reasons for which this step may be refused
         self.backup = None  # of single nodes
         self.saved = None  # the last backup of the whole cluster

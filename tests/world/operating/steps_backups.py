@@ -1,10 +1,8 @@
 """Backups, and the ways back after all disks were lost."""
-import contextlib
 import copy
 import dataclasses
 import math
 import re
-import sqlite3
 import time
 
 import model
@@ -19,9 +17,9 @@ from .steps import step, when
 from .steps_clients import finish_jobs
 from .steps_sites import beside_a_copy
 from .steps_topics import NAMES, delete, remove
-from .traffic import GROUP_NAME
 
-APPLIED_S = 0.25  # by then each node has an acknowledged change of the metadata
+# Jobs that were finished so long before a backup may come again.
+JOBS_S, JOBS_OF_NODES_S = 10, 60
 START_S = 2  # by then a node has looked at its folders
 
 
@@ -34,14 +32,6 @@ def has_all(site, folders, name, topic):
                if log.name == f"{name}-{r.partition}"):
             return False
     return True
-
-
-def offsets_on(site, node):
-    """A node's backup has the metadata of that node, which may lack a commit that was just made."""
-    with contextlib.closing(sqlite3.connect(site.data(node) / "quorum/metadata.db")) as db:
-        return {(topic, partition): offset for topic, partition, offset in db.execute(
-            "SELECT topic, partition, committed_offset FROM group_offsets WHERE group_id=?",
-            [GROUP_NAME])}
 
 
 @step("backups", lambda w: [(n, how) for n in w.site.nodes if n <= w.site.size
@@ -57,7 +47,7 @@ def back_up(w, first, how):
                  any(first not in p["isr"] for row in site.do("topic", "list", "--internal")
                      for p in site.partitions(row["topic"])))
     folder.mkdir()
-    began_at, known = time.monotonic(), offsets_on(site, first)
+    began_at = time.monotonic()
     said = site.millrace("backup", site.file(first), folders[first]).stdout
     if others:
         finish_jobs(w)
@@ -66,11 +56,6 @@ def back_up(w, first, how):
     for node in others:
         site.millrace("backup", site.file(node), folders[node])
     promises = w.promises.as_of(began_at)
-    for name, topic in promises.topics.items():
-        for r in topic.records:
-            is_recent = began_at - APPLIED_S < r.committed_at <= began_at
-            if is_recent and r.offset >= known.get((name, r.partition), 0):
-                r.committed_at = math.inf
     for name, jobs in waiting.items():
         promises.topics[name].queue.waiting |= jobs
     w.backup = Backup(w.number(), promises, list(site.nodes), folders,
@@ -146,7 +131,8 @@ def take_newer(w, backup, name, topic):
              if row["value"] in written and written[row["value"]].write > backup.number]
     writes = {r.write for r in newer if r.atomic}
     torn = {r.value for r in written.values() if r.write in writes} - {r.value for r in newer}
-    expect(topic.compacted or not torn, "records", f"transactions in {name} lack {some(torn)}")
+    expect(topic.compacted and backup.folders or not torn, "records",
+           f"transactions in {name} lack {some(torn)}")
     records(w.site, name, dataclasses.replace(topic, records=topic.records + newer))
     topic.add(newer)
 
@@ -161,7 +147,7 @@ def go_back(w, backup, exact):
         if topic.tiered and not exact:
             w.site.rest()
             eventually(lambda: take_newer(w, backup, name, topic))
-        topic.let_jobs_repeat()
+        topic.let_jobs_repeat(w.promises.moment - (JOBS_OF_NODES_S if backup.folders else JOBS_S))
 
 
 def may_restore(w):
@@ -172,10 +158,6 @@ def may_restore(w):
 @beside_a_copy
 def restore(w, hazard):
     backup = w.backup
-    for name, topic in backup.promises.topics.items():
-        for partition in range(topic.partitions):
-            w.may_refuse(f"{name}-{partition} was compacted during the backup",
-                         topic.compacted and topic.transacted_at > 0)
     first, *others = backup.folders.values()
     options = ["--first", first, *(word for other in others for word in ("--with", other))]
     rebuild(w, backup.nodes, {n: [folder, *options] for n, folder in backup.folders.items()},
@@ -197,7 +179,7 @@ def restore_from_store(w, node):
         if not topic.tiered:
             expect(name in said, "silence", f"{name} comes back empty, but: {said}")
             topic.records, topic.offsets = [], dict.fromkeys(topic.offsets, 0)
-        topic.let_jobs_repeat()
+        topic.let_jobs_repeat(stored_at - JOBS_S)
     for name in leaving:
         delete(w, name)
 
@@ -360,7 +342,7 @@ def restore_topic(w, old, name, hazard):
                                                  limit_s=limit_s), passes_for_whole)
     topic = w.topics[name] = copy.deepcopy(w.saved.promises.topics[old])
     topic.number = w.number()
-    topic.let_jobs_repeat()
+    topic.let_jobs_repeat(w.saved.promises.moment - JOBS_S)
     if topic.queue:  # the settings of its group are no part of the topic
         w.site.do("config", "set", "group", f"workers-{name}",
                   *(f"{key}={value}" for key, value in topic.queue.settings.items()))

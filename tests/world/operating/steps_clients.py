@@ -1,5 +1,6 @@
 """What applications do: they write, commit and work. And who is allowed to."""
 import json
+import time
 
 from .compare import some
 from .promises import Queue, Record
@@ -60,13 +61,16 @@ def take(w, name, count):
     queue = w.topics[name].queue
     done = w.site.run("queue", "consume", f"workers-{name}", name, "-c", count, "--timeout", 1000)
     values = [row["value"] for row in done.rows()]
-    if "not acknowledged" in done.stderr:
-        queue.may_repeat |= queue.waiting & set(values)
     wrong = []
     for value in values:
         if value not in queue.waiting | queue.may_repeat:
             wrong.append(value)
         queue.waiting.discard(value)
+        queue.finished_at[value] = time.monotonic()
+        if "not acknowledged" in done.stderr:
+            queue.may_repeat.add(value)
+        else:
+            queue.may_repeat.discard(value)
     expect(not wrong, "repeats", f"{some(wrong)} of {name} were finished, or were never jobs")
 
 

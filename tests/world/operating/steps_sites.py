@@ -4,6 +4,8 @@ import functools
 import re
 import time
 
+from clients import errors
+
 from .compare import compare, is_well, same
 from .sites import Finding, Refused, eventually, expect
 from .steps import step, when
@@ -20,7 +22,7 @@ def users_copy(w):
 @step("sites", when(lambda w: w.topics and not w.copy and not w.lost, 1, 3), 6)
 def mirror(w, size):
     w.copy = w.new_site("west" if w.site.name == "east" else "east", size)
-    w.kept = {}
+    w.kept, w.compared = {}, w.counter
     w.copy.do("mirror", "create", w.site.name, "--source", w.site.bootstrap())
     users_copy(w)
 
@@ -34,13 +36,14 @@ def starts(site, name):
 def compare_copy(w):
     """A copy that has missed deleted records says so, and keeps its older ones. The operator
     deletes it, so that it is copied anew."""
-    if any(topic.shortened for topic in w.topics.values()):
+    if any(topic.shortened > w.compared for topic in w.topics.values()):
         w.site.rest()
         said = w.copy.complaint("mirror", "status", "-b", w.copy.bootstrap())
         for name in sorted({*re.findall(r"add lost:([^:]+):", said)} & w.topics.keys()):
-            expect(w.topics[name].shortened, "records", said)
+            expect(w.topics[name].shortened > w.compared, "records", said)
             w.copy.ask("topic", "delete", name, "-y")
     compare(w.copy, w.promises, is_copy=True)
+    w.compared = w.counter
 
 
 def prepare(w):
@@ -91,6 +94,7 @@ def has_copy(w):
 def reverse(w):
     """No record is lost. But a consumer that still commits to the former site reads some again."""
     began_at = prepare(w)
+    w.traffic.allow(errors.POLICY_VIOLATION)
     w.site.ask("mirror", "reverse", w.copy.name, "--source", w.copy.bootstrap(), "-y")
     turn(w)
     w.promises.forget_commits(began_at)

@@ -1,8 +1,10 @@
 """Topics, their settings and their tier."""
 import time
 
+from clients import errors
+
 from .compare import some
-from .promises import LOCAL, PARTITIONS_MAX, TIER, Promises, Topic
+from .promises import LOCAL, PARTITIONS_MAX, TIER, Topic
 from .sites import eventually, expect
 from .steps import step, topics, when
 from .steps_clients import await_begun, write
@@ -49,6 +51,7 @@ def delete(w, name):
     """A copy keeps a deleted topic, until it is deleted there, too."""
     if w.copy:
         w.copy.partitions(name)
+    w.traffic.allow(errors.UNKNOWN_TOPIC_OR_PARTITION, w.topics[name])
     for site in w.sites():
         remove(site, name)
     w.traffic.halt(w.topics[name])
@@ -61,12 +64,11 @@ def keep_deleted(site, time_ms):
 
 @step("topics", lambda w: [] if w.copy or w.lost else topics()(w), 2, lingers=True)
 def delete_by_mistake(w, name):
-    """Every record comes back. A commit that races with the deletion may not."""
+    """Every record and every commit comes back."""
     keep_deleted(w.site, 86400000)
-    began_at = time.monotonic()
+    w.traffic.allow(errors.UNKNOWN_TOPIC_OR_PARTITION, w.topics[name])
     remove(w.site, name)
     w.traffic.halt(w.topics[name])
-    Promises({name: w.topics[name]}).forget_commits(began_at)
     keep_deleted(w.site, 0)
     w.kept[name] = w.topics.pop(name)
     w.kept[name].readers = set(w.promises.acls)
@@ -126,7 +128,8 @@ def compact(w, name):
 
 @step("tier", topics(lambda t: not t.tiered), 2, lingers=True)
 def tier_on(w, name):
-    w.may_refuse("No broker has reached the store yet", not w.site.stored())
+    w.may_refuse("No broker has reached the store yet",
+                 not w.site.do("tier", "status")[0]["has_store"])
     change(w, name, {TIER: "true"})
 
 

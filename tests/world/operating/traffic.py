@@ -11,19 +11,20 @@ from clients.wire import NULL, compact_string
 from clients.writers import IdempotentWriter
 
 from .promises import PARTITIONS_MAX, Record
-from .sites import eventually, expect
+from .sites import Finding, eventually, expect
 
 GROUP_NAME = "application"
 PAUSE_S_MIN, PAUSE_S_MAX = 0.002, 0.5
 
 
 class Application:
-    """It begins quickly, because most commands take only milliseconds. Any error may come while
-    the operator is at work, but afterwards it must be able to finish."""
+    """It begins quickly, because most commands take only milliseconds. It takes the errors that
+    real clients survive, and those that the step explains. Afterwards it must be able to finish."""
     rounds = 0
+    explained = frozenset()
 
     def expect(self, api, broker, error, allowed):
-        super().expect(api, broker, error, [error])
+        super().expect(api, broker, error, {*allowed, *self.explained})
 
     def rest(self):
         self.rounds += 1
@@ -131,7 +132,7 @@ class Traffic:
     def _await(self, clients, has_come, **how):
         def look():
             for rule, text in self.shared.findings:
-                expect(rule != "exception", "driver", text)
+                raise Finding("driver" if rule == "exception" else "clients", f"{rule}: {text}")
             for client in clients:
                 expect(has_come(client), "writes", f"{client.name}: {client.last_trouble}")
         eventually(look, **how)
@@ -139,6 +140,12 @@ class Traffic:
     def transact(self, name, records, commits):
         client = self._add(OneTransaction(self.shared, self.w, name, records, commits))
         self._await([client], lambda client: client.is_done)
+
+    def allow(self, error, topic=None):
+        """The step explains this error, for the clients of one topic or of all."""
+        for client in self.clients:
+            if topic in (None, client.topic):
+                client.explained |= {error}
 
     def halt(self, topic=None):
         """For the clients of a site or a topic that is gone. They leave their work half done."""
