@@ -48,6 +48,7 @@ LONG = {
        for name in ("coordinators", "rolling", "strangers")},
     "cluster_kill_long": (1, "MILLRACE_KILL_ROUNDS=30 cluster/run -q test_kill.py"),
     "world_operating_fresh_seeds": (1, "world/run --kind operating --hours 0.5 --jobs 1"),
+    "world_sites_fresh_seeds": (1, "world/run --kind sites --hours 0.5 --jobs 1"),
     "world_fresh_seeds": (4, "world/run --hours 1"),
     "sim_many_fresh_seeds": (4, "sim/run --seeds 1000 --jobs 2 --build {gcc}"),
 }

@@ -22,8 +22,9 @@ def _told(site: Site, *words: object) -> Outcome:
     return outcome
 
 
-def may_fail(pair: Pair, began_at: float) -> bool:
-    return pair.was_disturbed(max(pair.well_at, began_at - RECOVERY_S))
+def may_fail(pair: Pair, began_at: float, alone: Site | None = None) -> bool:
+    """A command that needs one site `alone` has no excuse in the other one, or in the link."""
+    return pair.was_disturbed(max(pair.well_at, began_at - RECOVERY_S), alone)
 
 
 def do(pair: Pair, site: Site, *words: object,
@@ -31,13 +32,14 @@ def do(pair: Pair, site: Site, *words: object,
     """Repeats a command that fails beside a harm, as an operator would. Returns all tries. A try
     without an answer may go on in the broker, and `is_done` looks whether it has succeeded."""
     first_at, tries, is_open = time.monotonic(), [], False
+    alone = None if "--source" in words else site
     while True:
         began_at = first_at if is_open else time.monotonic()
         tries.append(_told(site, *words))
         is_open = is_open or tries[-1].status in (3, None)
-        if tries[-1].status == 0 or is_open and may_fail(pair, began_at) and is_done():
+        if tries[-1].status == 0 or is_open and may_fail(pair, began_at, alone) and is_done():
             return tries
-        if (tries[-1].status not in (1, 3, None) or not may_fail(pair, began_at)
+        if (tries[-1].status not in (1, 3, None) or not may_fail(pair, began_at, alone)
                 or time.monotonic() > first_at + PATIENCE_S):
             raise site.give_up("refused", f"`millrace {' '.join(map(str, words))}` has status "
                                f"{tries[-1].status}: {tries[-1].text}")

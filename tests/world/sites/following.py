@@ -6,7 +6,7 @@ Each site knows what the model expects it to have of them.
 import math
 import re
 import time
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from clients.findings import Finding
@@ -23,6 +23,7 @@ FIRST_RECORDS = 40  # of the trimmed topic; no trim goes beyond them
 TRIM = 3
 CATCH_UP_S = 60
 KEPT = "kept"  # the name under which a topic that was set aside comes back
+FAILBACK_COUNT = r"(?:has|is copied anew, .* It has at least) (\d+) offsets that the other"
 
 Topics = dict[str, list[Partition]]
 
@@ -30,6 +31,7 @@ Topics = dict[str, list[Partition]]
 class Failover(NamedTuple):
     text: str
     asked_at: float
+    was_harmed: bool  # the copy, since it last had everything
     seen: dict[Name, int]  # ends that the copy had told before
     cuts: dict[Name, int] = {}
 
@@ -44,6 +46,8 @@ class Following:
         self.keeps_longer = False  # the option passes each change of sides
         self.renewals = 0
         self.replaced: int | None = None  # the renewed topic that the last failback has deleted
+        self.turned: str | None = None  # what a failback said that needed no consent after all
+        self.is_final = True  # the last change of sides has printed its final counts
 
     # --- Tasks that make the sites differ ---
 
@@ -138,7 +142,8 @@ class Following:
         asked_at = time.monotonic()
         tries = commands.do(self.pair, self.pair.copy, "mirror", "failover", self.pair.active.name,
                             *["--accept=torn-transactions"] * (not is_consistent), "-y")
-        return Failover("\n".join(each.text for each in tries), asked_at, seen)
+        return Failover("\n".join(each.text for each in tries), asked_at,
+                        self.pair.was_disturbed(self.pair.well_at, self.pair.copy), seen)
 
     def mirror_ends(self) -> dict[Name, int]:
         site, ends = self.pair.active, {}
@@ -159,6 +164,7 @@ class Following:
         if (site.renewals != self.pair.copy.renewals
                 and f"not known what topic {RENEWED} lacks" not in told.text):
             yield Finding("count", f"{RENEWED} is another topic here, but:\n{told.text}")
+        yield from rules.unexplained("failover", told.text, told.was_harmed)
         if not loss.is_consistent:
             yield from (Finding("given-up", f"{name} had reached {told.seen[name]}, and the mirror "
                                 f"ends at {cut}") for name, cut in loss.cuts.items()
@@ -170,14 +176,17 @@ class Following:
         ends = {name: max([told.seen.get(name, 0),
                            *(batch.end_offset for batch in aside[name] if is_exact)])
                 for name in loss.cuts}
-        yield from rules.counted("failover", r"goes back by (\d+)", told.text, loss.cuts, ends,
-                                 aside)
+        yield from rules.counted("failover", r"goes back by (\d+)", told.text,
+                                 rules.beyond(loss.cuts, ends),
+                                 rules.beyond(loss.cuts, ends, aside))
 
     # --- A failback or a reversal ---
 
-    def agree(self, verb: str, site: Site, other: Site, choice: float) -> list[str]:
+    def agree(self, verb: str, site: Site, other: Site, choice: float,
+              before_turn: Callable[[], None] = lambda: None) -> list[str]:
         """Returns the options with which the operator lets `site` follow. If only that site has
-        something, the command must first refuse, with the right names and counts."""
+        something, the command must first refuse, with the right names and counts. `before_turn` is
+        called if it may go ahead instead."""
         expected = {}
         if site.trimmed_to < other.trimmed_to and not self.keeps_longer:
             expected[f"lost:{TRIMMED}"] = (f"Topic {TRIMMED} has up to "
@@ -187,6 +196,10 @@ class Following:
                                              f"{_renewed_size(site.renewals)} offsets")
         if expected:
             self._await_refusal(verb, site, other, expected)
+        if expected:
+            self._try_without_consent(verb, site, other, expected, before_turn)
+        if self.turned:
+            return []
         if f"lost:{TRIMMED}" in expected and int(choice * 10**4) % 2:
             self.keeps_longer = True
             del expected[f"lost:{TRIMMED}"]
@@ -213,23 +226,39 @@ class Following:
                                    f"has status {outcome.status}:\n{outcome.text}")
             time.sleep(commands.AGAIN_S)
         site.story.tell(f"mirror {verb} refuses {list(expected)}")
+
+    def _try_without_consent(self, verb: str, site: Site, other: Site, expected: dict[str, str],
+                             before_turn: Callable[[], None]) -> None:
+        """An upload since the dry run may have passed the cut. The topic is then copied anew, and
+        keeps its old records, which `of_failback` checks."""
+        may_turn = (verb == "failback" and TRIMMED in self.plan.tiered
+                    and set(expected) == {f"lost:{TRIMMED}"})
         mirrors = [mirror["name"] for mirror in commands.status(site)]
-        if expected and ((outcome := site.run(*words, "-y")).status == 0 or
-                         any(mirror["name"] not in mirrors for mirror in commands.status(site))):
+        if may_turn:
+            before_turn()
+        outcome = site.run("mirror", verb, other.name, "--source", other.address(), "-y")
+        if (may_turn and outcome.status == 0
+                and TRIMMED in site.run("topic", "list", "--deleted", "--names").text.split()):
+            site.story.tell(f"mirror {verb} goes ahead: " + " / ".join(outcome.text.splitlines()))
+            self.turned = outcome.text
+        elif outcome.status == 0 or any(m["name"] not in mirrors for m in commands.status(site)):
             raise site.give_up("silent-loss", f"`mirror {verb}` should refuse {expected}, change "
                                f"nothing, and has status {outcome.status}:\n{outcome.text}")
 
     def turn(self, verb: str, site: Site, other: Site, options: list[str]) -> str:
         """Lets `site` follow. Returns what the command has said."""
-        tries = commands.do(self.pair, site, "mirror", verb, other.name, "--source",
-                            other.address(), *options, "-y", is_done=lambda: any(
-                                mirror["state"] == "following" and mirror["topics"]
-                                for mirror in commands.status(site)))
-        text = "\n".join(each.text for each in tries)
-        if tries[-1].status != 0:  # its last words are lost, so its counts are early ones
-            text += "\nIn all, at least 0 offsets are set aside."
-        if verb == "reverse" and (said := rules.total(text)):
-            site.story.find("given-up", f"a reversal sets {said} offsets aside")
+        text, self.turned, self.is_final, asked_at = self.turned, None, True, time.monotonic()
+        if text is None:
+            tries = commands.do(self.pair, site, "mirror", verb, other.name, "--source",
+                                other.address(), *options, "-y", is_done=lambda: any(
+                                    mirror["state"] == "following" and mirror["topics"]
+                                    for mirror in commands.status(site)))
+            text, self.is_final = "\n".join(each.text for each in tries), tries[-1].status == 0
+        for rule, said in rules.unexplained(verb, text,
+                                            commands.may_fail(self.pair, asked_at, site)):
+            site.story.find(rule, said)
+        if verb == "reverse" and "In all, " in text and (count := rules.total(text)[0]):
+            site.story.find("given-up", f"a reversal sets {count} offsets aside")
         if TRIMMED in site.run("topic", "list", "--deleted", "--names").text.split():
             site.trimmed_to = other.trimmed_to
         elif not self.keeps_longer:
@@ -247,22 +276,25 @@ class Following:
             yield from self._of_renewed(site, KEPT, self.replaced)
             commands.do(self.pair, site, "topic", "delete", KEPT, "-y")
         deleted = site.run("topic", "list", "--deleted", "--names").text.split()
+        ends = dict(before.ends)
         for topic in (topic for topic in topics if topic in deleted):
-            yield from self._of_anew(topics[topic], before, text)
-        cuts = {name: cut for name, cut in cuts.items() if name[0] not in deleted}
-        aside = {name: site.set_aside(*name) for name in cuts}
-        for name, cut in cuts.items():
+            yield from self._of_anew(topics[topic], before, text, ends)
+        aside = {name: site.set_aside(*name) for name in cuts if name[0] not in deleted}
+        for name, batches in aside.items():
             yield from rules.kept(topics[name[0]][name[1]],
-                                  [r for r in before.logs[name] if r.offset >= cut],
-                                  [r for batch in aside[name] for r in batch.records], "set aside")
-        yield from rules.counted("failback", r"has (\d+) offsets that the other", text, cuts,
-                                 before.ends, aside, has_all=not set(deleted) & set(topics))
+                                  [r for r in before.logs[name] if r.offset >= cuts[name]],
+                                  [r for batch in batches for r in batch.records], "set aside")
+        if self.is_final or "In all, " in text:  # early counts can only be too low
+            yield from rules.counted("failback", FAILBACK_COUNT, text,
+                                     rules.beyond(cuts, before.ends if self.is_final else {}),
+                                     rules.beyond(cuts, ends, aside))
 
     def _undelete(self, topic: str) -> None:
         commands.do(self.pair, self.pair.copy, "topic", "undelete", topic, "--as", KEPT)
 
-    def _of_anew(self, partitions: list[Partition], before: Survey,
-                 text: str) -> Iterator[Finding]:
+    def _of_anew(self, partitions: list[Partition], before: Survey, text: str,
+                 ends: dict[Name, int]) -> Iterator[Finding]:
+        """Notes in `ends` where the topic has ended."""
         site, topic = self.pair.copy, partitions[0].topic
         if topic not in self.plan.tiered:
             yield Finding("given-up", f"{topic} has no tier, and is copied anew")
@@ -272,6 +304,7 @@ class Following:
         found = survey(site, {KEPT: [Partition(KEPT, p.index, p.is_compacted, p.is_transactional)
                                      for p in partitions]})
         for p in partitions:
+            ends[topic, p.index] = found.ends[KEPT, p.index]
             yield from rules.kept(p, before.logs[topic, p.index], found.logs[KEPT, p.index],
                                   "in the undeleted topic")
         commands.do(self.pair, site, "topic", "delete", KEPT, "-y")

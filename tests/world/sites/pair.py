@@ -132,6 +132,7 @@ class Pair:
         with doing:
             time.sleep(step.lasts_s)
 
-    def was_disturbed(self, since: float, until_at: float = math.inf) -> bool:
-        harms = [*self.link_harms, *(harm for site in self.sites for harm in site.story.harms)]
-        return any(harm.kind not in MILD and harm.overlaps(since, until_at) for harm in harms)
+    def was_disturbed(self, since: float, alone: Site | None = None) -> bool:
+        harms = alone.story.harms if alone else [
+            *self.link_harms, *(harm for site in self.sites for harm in site.story.harms)]
+        return any(harm.kind not in MILD and harm.overlaps(since, math.inf) for harm in harms)

@@ -173,9 +173,9 @@ class Play:
             self._calm_down(*pair.sites)
             after = self._judge_shift(pair.active, asked_at)
             self._find(Finding("given-up", f"the reversal has set records of {p} aside")
-                       for p in shift.partitions() if not p.is_compacted
-                       and any(not batch.attributes & CONTROL
-                               for batch in pair.copy.set_aside(p.topic, p.index)))
+                       for p in shift.partitions()
+                       if any(not batch.attributes & CONTROL
+                              for batch in pair.copy.set_aside(p.topic, p.index)))
             self._begin_shift(after)
 
     def _await_dismissal(self, crew: Crew) -> None:
@@ -246,9 +246,10 @@ class Play:
         forgotten.start()
         for site in pair.sites if "two-writers" in kinds else []:
             commands.await_reports(site, "both clusters take writes")
-        accepts = self.following.agree("failback", pair.copy, pair.active, step.choice)
-        forgotten.expect_refusal()
         pair.copy.forget_strays()
+        accepts = self.following.agree("failback", pair.copy, pair.active, step.choice,
+                                       forgotten.expect_refusal)
+        forgotten.expect_refusal()
         self._harm(act, "failback")
         text = self.following.turn("failback", pair.copy, pair.active, accepts)
         self._await_dismissal(forgotten)

@@ -13,6 +13,8 @@ from clients.history import NO_OFFSET, Commit, Partition, Read, Record, Write, c
 from clients.transactions import GROUP_NAME
 from clients.workload import COPIES, JOBS, LETTERS
 
+from .plan import RENEWED
+
 if TYPE_CHECKING:
     from .shift import Shift
     from .survey import Name, Survey
@@ -21,6 +23,8 @@ COPIED_S = 1.0  # "usually less than a second"
 OFFSETS_S = 2.5  # they are copied each second, by a round of several questions
 POINT_S = 12.0  # a failover point is earlier by "at most 10 s plus the lag"
 UNTOLD_S = 3.0  # a failover "may not mention what that took in the last three seconds"
+DOUBT = "not known|does not say what they set aside"
+NAMESAKE = "the other cluster has another topic of this name"
 
 Findings = Iterator[Finding]
 
@@ -86,8 +90,8 @@ def _of_partition(shift: "Shift", p: Partition, after: "Survey", visible: set[st
     name = p.topic, p.index
     log, start = after.logs[name], after.starts[name]
     cut = loss.cuts[name] if loss else after.ends[name] + 10**9
-    if beyond := [record for record in log if record.offset >= cut]:
-        yield Finding("count", f"{p} has {beyond[0]}, but the mirror is said to end at {cut}")
+    if later := [record for record in log if record.offset >= cut]:
+        yield Finding("count", f"{p} has {later[0]}, but the mirror is said to end at {cut}")
     promised = shift.base.logs[name] + [
         r for r in p.promised if loss is None or 0 <= r.offset < cut]
     promised += _committed(shift, p, log, visible, loss)
@@ -231,27 +235,48 @@ def number(topic: str, words: str, text: str) -> int | None:
     return int(found[-1]) if found else None if is_folded(words, text) else 0
 
 
-def total(text: str) -> int | None:
-    """Returns how many offsets are set aside in all, or None if that is said to be uncertain."""
+def total(text: str) -> tuple[int, bool]:
+    """Returns how many offsets are set aside in all, and whether that is said to be certain."""
     uncertain, count = re.findall(r"In all, (at least )?(\d+) ", text)[-1]
-    return None if uncertain else int(count)
+    return int(count), not uncertain
 
 
-def counted(verb: str, words: str, text: str, cuts: "dict[Name, int]", ends: "dict[Name, int]",
-            set_aside: "dict[Name, list[Batch]]", has_all: bool = True) -> Findings:
-    """The logs had at least these ends, and at most those of what was set aside. `has_all`: the
-    command's total is about these partitions only."""
-    if total(text) is None:
-        return
-    counts = {topic: number(topic, words, text) for topic, _ in cuts}
-    for topic, said in [*counts.items(), *[("all topics", total(text))] * has_all]:
-        names = [name for name in cuts if topic in (name[0], "all topics")]
-        least = sum(max(ends[name] - cuts[name], 0) for name in names)
-        most = sum(max([cuts[name], ends[name], *(batch.end_offset for batch in set_aside[name])])
-                   - cuts[name] for name in names)
-        if said is not None and not least <= said <= most:
+def unexplained(verb: str, text: str, was_harmed: bool) -> Findings:
+    """Without a harm, a command knows its counts. Only those of the renewed topic may be missing,
+    because it can be another topic on each site."""
+    for line in [] if was_harmed else text.splitlines():
+        is_of_others = f" {RENEWED} " not in line or "more like this" in line
+        if (re.search(DOUBT, line) and is_of_others
+                or "In all, at least" in line and NAMESAKE not in text):
+            yield Finding("count", f"there was no harm, but the {verb} said:\n{text}")
+            return
+
+
+def counted(verb: str, words: str, text: str, least: "dict[Name, int]",
+            most: "dict[Name, int]") -> Findings:
+    """Each partition has set aside between so many offsets. What a command calls uncertain must
+    still not be too high."""
+    in_all, is_certain = total(text)
+    last = "".join(text.split("In all, ")[-2:])
+    unknown = {topic for topic, _ in most if not is_certain and any(
+        re.search(DOUBT, line) and (f" {topic} " in line or "more like this" in line)
+        for line in last.splitlines())}
+    counts = {topic: number(topic, words, text) for topic, _ in most}
+    for topic, said in [*counts.items(), ("all topics", in_all)]:
+        names = [name for name in most if topic in (name[0], "all topics")]
+        low = sum(least[name] for name in names if name[0] not in unknown)
+        high = sum(most[name] for name in names)
+        if said is not None and not low <= said <= high:
             yield Finding("count", f"the {verb} counted {said} offsets of {topic}, and has set "
-                          f"aside {least} to {most}")
+                          f"aside {low} to {high}")
+
+
+def beyond(cuts: "dict[Name, int]", ends: "dict[Name, int]",
+           set_aside: "dict[Name, list[Batch]] | None" = None) -> "dict[Name, int]":
+    """Returns how many offsets follow each cut, up to these ends or those of what was set aside."""
+    return {name: max([cut, ends.get(name, 0),
+                       *(batch.end_offset for batch in (set_aside or {}).get(name, []))]) - cut
+            for name, cut in cuts.items()}
 
 
 def lack_told(text: str, asked_at: float, writes: list[Write], loss: Loss,
