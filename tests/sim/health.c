@@ -126,7 +126,8 @@ static void measure(struct sim *s, int n, struct message *m)
                                .links = m->links,
                                .log_index = node->applied_index,
                                .roles_index = node->wired != NULL ? node->wired->index : -1,
-                               .committed_index = s->index};
+                               .committed_index = s->index,
+                               .recall = node->recall};
     for (int peer = 0; peer < s->plan.nodes && !s->healing; peer++) {
         bool lossy = w->sickness == LOSSY && is_harmed(s) && (n == w->victim || peer == w->victim);
         if (peer != n)

@@ -337,6 +337,7 @@ static void welcome_take(struct sim *s, int n, const struct message *m)
     if (m->answer.error_code != ERR_NONE || m->answer.broker_epoch < 0)
         return;
     node->broker_epoch = node->stop_epoch = m->answer.broker_epoch;
+    node->recall = m->answer.advice.recall;
     if (node->stopping && m->answer.should_shutdown)
         node->stop_by_ms = s->now_ms;
 }

@@ -246,6 +246,7 @@ struct node {
     struct replica replicas[PARTITIONS_MAX];
     struct peer *peers[NODES_MAX]; /* sessions.c */
     int64_t hello_ms;
+    int64_t recall; /* of the last answer to a hello */
     bool lossy;    /* it may have lost data, and is not in sync again yet */
     bool new_disk; /* it started with an empty disk, and still misses logs */
     bool scrubs;   /* its next start reads all batches, as first reads and the scrubber do */
