@@ -130,5 +130,10 @@ int recovery_settle_epochs(struct log *log)
         err = epochs_store(&log->epochs);
     /* A full disk must not stop the start. The file is written with the next record. */
     log->epochs_behind = err != 0;
-    return fs_error_passes(err) ? 0 : err;
+    if (!fs_error_passes(err))
+        return err;
+    /* The first flush of a fresh log syncs that file. An empty one needs no room, and counts as a
+     * missing one. */
+    bool is_missed = log->fresh && !log->epochs.deferred && !log->recovery.has_epochs;
+    return is_missed ? fs_put_text(log->fs, log->epochs.path, "") : 0;
 }

@@ -510,6 +510,26 @@ LOG_TEST(folder_of_another_topic_is_refused)
     log_close(log);
 }
 
+LOG_TEST(is_flushed_on_a_full_disk_although_a_power_cut_has_taken_its_epochs)
+{
+    char path[FS_PATH_MAX];
+    struct log_flush flush = {0};
+    struct log_config config = log_config_default();
+    struct log *log = open_new(&config);
+    append(log, 2, 0);
+    log_path(log, LOG_EPOCHS_FILE, path);
+    log_close(log);
+    assert_int_equal(unlink(path), 0);
+    faults.write_error = -ENOSPC;
+    for (int start = 0; start < 2; start++) {
+        log = reopen(&config, false, 0);
+        assert_int_equal(log_epoch_at(log, 0), 0);
+        assert_true(log_flush_begin(log, &flush));
+        assert_int_equal(log_flush_end(log, &flush, log_flush_sync(log, &flush)), ERR_NONE);
+        log_close(log);
+    }
+}
+
 LOG_TEST(opens_on_a_full_disk)
 {
     struct log_config config = small_segments();
