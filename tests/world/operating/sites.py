@@ -118,6 +118,7 @@ class Site:
                            f"http://{self.place.address(number)}:{REGISTRY_PORT}\n")
             self.wipe(number)
         self.nodes, self.was_restored = list(range(1, size + 1)), False
+        self.has_restored_mirrors = False  # from a restore until the next failback
         self.start(*self.nodes)
         self.settle()
 

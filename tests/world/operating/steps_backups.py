@@ -117,6 +117,7 @@ def rebuild(w, nodes, restores, hazard="calm", meanwhile=lambda: None):
         w.saved.has_strays |= any(TIER in topic.settings and topic.number not in known
                                   for topic in [*w.topics.values(), *w.kept.values()])
     site.nodes, site.was_restored, w.kept = list(nodes), True, {}
+    site.has_restored_mirrors = True
     for node in restores:
         site.start(node)
     site.start(*nodes)

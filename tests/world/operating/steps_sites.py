@@ -195,11 +195,13 @@ def fail_back(w):
             return str(w.copy.ask(*command, *["--accept", ",".join(named)] * bool(named)))
         except Refused as reason:
             # Its mirror may come from a backup that is older than a restore of the other site.
-            if w.site.was_restored and w.copy.was_restored and "resume --cut" in str(reason):
+            if (w.site.was_restored and w.copy.has_restored_mirrors
+                    and "resume --cut" in str(reason)):
                 w.copy.ask("mirror", "resume", w.site.name, "--cut", "-y")
             named.update(possible.intersection(re.findall(r"--accept (\S+)\.$", str(reason), re.M)))
             raise
     said = eventually(attempt)
+    w.copy.has_restored_mirrors = False
     anew = {f"lost:{name}" for name in w.topics if f"Topic {name} is copied anew" in said}
     expect(certain <= named | anew, "silence", f"a failback does not name {certain}: {said}")
     for name in w.lost_topics.keys() - w.topics.keys():

@@ -284,6 +284,10 @@ def lack_told(text: str, asked_at: float, writes: list[Write], loss: Loss,
     """A failover names no more than is missing. What is missing beyond that is in the time that it
     names, or it says that it does not know."""
     text = text.split("In the end:")[-1]
+    in_all = int(re.findall(r"(\d+) are known to be missing", text)[-1])
+    all_missing = sum(max(source_ends[p] - copy_ends.get(p, 0), 0) for p in loss.cuts)
+    if in_all > all_missing and f" {RENEWED} " not in text:
+        yield Finding("count", f"the copy lacked {all_missing} offsets, and said:\n{text}")
     for topic in dict.fromkeys(name for name, _ in loss.cuts):
         name = re.escape(topic)
         told = re.findall(rf"Topic {name} lacks (\d+) offsets .* of the last ([\d.]+) s", text)
