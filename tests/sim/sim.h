@@ -247,10 +247,10 @@ struct node {
     struct peer *peers[NODES_MAX]; /* sessions.c */
     int64_t hello_ms;
     int64_t recall; /* of the last answer to a hello */
-    bool lossy;    /* it may have lost data, and is not in sync again yet */
-    bool new_disk; /* it started with an empty disk, and still misses logs */
-    bool scrubs;   /* its next start reads all batches, as first reads and the scrubber do */
-    bool reported; /* the metadata knows what it found at its start */
+    bool lossy;     /* it may have lost data, and is not in sync again yet */
+    bool new_disk;  /* it started with an empty disk, and still misses logs */
+    bool scrubs;    /* its next start reads all batches, as first reads and the scrubber do */
+    bool reported;  /* the metadata knows what it found at its start */
     int64_t wall_ahead_ms;
     struct node_clock clock;
     bool heard_true_time; /* the first majority that it heard since its start was right */

@@ -53,4 +53,5 @@ def test_it_tells_no_end_that_its_successor_has_passed(make_cluster, harm, sessi
     written_at = time.monotonic()
     time.sleep(1)
     is_over.set()
-    assert not [end for asked_at, end in ends if asked_at > written_at and end <= written.base_offset]
+    later_ends = [end for asked_at, end in ends if asked_at > written_at]
+    assert not [end for end in later_ends if end <= written.base_offset]
