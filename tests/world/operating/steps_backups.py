@@ -179,7 +179,9 @@ def restore_from_store(w, node):
     for name, topic in w.topics.items():
         if not topic.tiered:
             expect(name in said, "silence", f"{name} comes back empty, but: {said}")
-            topic.records, topic.offsets = [], dict.fromkeys(topic.offsets, 0)
+            ends = [p["first_offset"] * (TIER in topic.settings) for p in w.site.partitions(name)]
+            topic.records = []  # one that has left its tier keeps its start
+            topic.offsets = {p: min(offset, ends[p]) for p, offset in topic.offsets.items()}
         topic.let_jobs_repeat(stored_at - JOBS_S)
     for name in leaving:
         delete(w, name)
