@@ -147,6 +147,14 @@ static const struct quorum_member *next_voter(const struct restart *r,
     return NULL;
 }
 
+/* Whether the node that wants to stop could become a voter at any moment. */
+static bool may_get_vote(const struct restart *r)
+{
+    return (image_broker_active(r->img, r->node_id) || node_only_votes(r->img, r->node_id)) &&
+           voters_doubt(r->img, r->troubles, r->node_id) == NULL &&
+           !drain_is_wanted(r->img, r->node_id);
+}
+
 /* Returns false if the other live voters are not a majority. A quorum of one or two voters always
  * loses its majority, so there all other voters being up is enough, unless it is about to grow. */
 static bool quorum_check(struct restart *r, const struct quorum_member *members, int count)
@@ -159,7 +167,8 @@ static bool quorum_check(struct restart *r, const struct quorum_member *members,
         others += m->voter && can_vote(r, m->node_id);
     }
     const struct quorum_member *next = next_voter(r, members, count);
-    if (votes && voters < MIN(voters_wanted(r->img), 3) && next != NULL) {
+    bool matters = votes || (voters == 1 && may_get_vote(r)); /* then it is one of two */
+    if (matters && voters < MIN(voters_wanted(r->img), 3) && next != NULL) {
         buffer_printf(r->out, "wait      quorum: node %d does not vote yet\n", next->node_id);
         return false;
     }

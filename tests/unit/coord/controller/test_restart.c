@@ -85,6 +85,9 @@ TEST(a_node_with_a_new_disk_gets_its_vote_back_first)
     members[0].voter = false;
     assert_false(may_stop(&k, 3, 2, "wait      quorum: node 1 does not vote yet\n"));
     assert_true(may_stop(&k, 3, 1, "may stop"));
+    members[1].voter = false; /* as after a restore; node 1 may become one of only two voters */
+    assert_false(may_stop(&k, 3, 1, "wait      quorum: node 2 does not vote yet\n"));
+    members[1].voter = true;
     assert_int_equal(KIT_FENCE(&k, 1), ERR_NONE);
     assert_true(may_stop(&k, 3, 2, "one of only two voters")); /* waiting does not help */
     members[0].voter = true;
