@@ -156,9 +156,6 @@ class Harms:
         self.story.tell(f"ends: {describe(harm)}")
         self._end(harm, node)
         self._apply()
-        if kind == "full" and node.has_started_without_room():
-            with self.doing("stop", node):  # the operator does what the guarantees say
-                pass
 
 
 def describe(harm: Harm) -> str:

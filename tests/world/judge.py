@@ -14,7 +14,6 @@ RECOVERY_S = 10.0  # what anything else may cost, from the last begin or end of 
 CAUGHT_UP_S = 6.0  # a replica that has been well for so long has everything
 CRASHES = ("kill", "power", "eio")
 NOTICED_S = 2.0  # a record reaches the followers within this time
-LEASE_S, KAFKAS_LEASE_S = 0.75, 6.0
 STILL_HEARD = (*DISKS, "slow", "closed", "unreached", "mute", "cut", "oneway", "lossy")
 SILENT = (*DOWN, *DAMAGE, "pause", "isolate", "deaf")  # the cluster counts such a node as down
 FENCED_LATER = ("hang", "freeze", "mute")  # it stores no metadata, or sends no heartbeats
@@ -168,15 +167,6 @@ def needless_losses(plan: Plan, story: Story, lost: list[Write]) -> Iterator[Fin
         yield Finding("needless-loss", f"at {story.clock(first.acked_at)}, node {first.broker} "
                       f"acknowledged offset {first.offset} of {first.topic}-{first.partition}, and "
                       f"did not fail. {len(needless)} such records are lost")
-
-
-def may_be_outdated(plan: Plan, story: Story, broker: int, at: float,
-                    outdated_for_s: float) -> bool:
-    """A half-broken leader is replaced while its lease runs, as guarantees.md says."""
-    lease_s = KAFKAS_LEASE_S if plan.has_kafkas_times else LEASE_S
-    return outdated_for_s <= lease_s and any(
-        harm.kind in STILL_HEARD and broker in harm.nodes() and harm.overlaps(at - lease_s, at)
-        for harm in story.harms)
 
 
 def _has_used_up_its_reserve(story: Story, full: Harm) -> bool:

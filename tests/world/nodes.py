@@ -163,10 +163,6 @@ class Node:
     def log_since_start(self) -> str:
         return self.log.read_text(errors="replace").rpartition("the defaults follow")[2]
 
-    def has_started_without_room(self) -> bool:
-        return any("cannot read a log folder" in line and "No space left" in line
-                   for line in self.log_since_start().splitlines())
-
     def _has_given_up(self, status: int | None) -> bool:
         return not judge.is_crash(status, self.last_words()) and judge.may_give_up(
             self.plan, self.story, self.id, self.started_at, time.monotonic(),

@@ -127,14 +127,10 @@ class Plan:
         return self.clients.topic_settings.get("write.caching") == "true"
 
     @property
-    def overloads_slow_disks(self) -> bool:
-        """Without a journal, new segments every few seconds need more syncs than they can do."""
-        return self.settings.items() >= {("log.journal.bytes", 0), ("log.roll.ms", 3000)}
-
-    @property
     def queues_new_segments(self) -> bool:
         """One thread syncs them one after another, and all writes wait meanwhile."""
-        return self.overloads_slow_disks and self.settings.get("num.flush.threads") == 1
+        return self.settings.items() >= {("log.journal.bytes", 0), ("log.roll.ms", 3000),
+                                         ("num.flush.threads", 1)}
 
     @property
     def has_kafkas_times(self) -> bool:

@@ -1,5 +1,4 @@
 """Plays one seed. `enter` starts this with the options as JSON, and it prints its result so."""
-import functools
 import gc
 import hashlib
 import itertools
@@ -72,8 +71,7 @@ class Play:
     def finish(self, is_whole: bool) -> None:
         self.story.tell("the clients end")
         findings = list(judge.stalls(self.plan, self.story, self.clients.writes, time.monotonic()))
-        findings += self.clients.finish(
-            functools.partial(judge.may_be_outdated, self.plan, self.story))
+        findings += self.clients.finish()
         findings += judge.needless_losses(self.plan, self.story, self.clients.lost_acks1)
         findings += self.copies.findings()
         findings += complaints.needless_damage(self.plan, self.story)
@@ -155,7 +153,7 @@ class Play:
                 truth.check_reported(self.cluster, self.watch, harm)
             time.sleep(max(0, harm.began_at + step.lasts_s - time.monotonic()))
             if step.lasts_s == WHILE_WORK_LASTS:
-                is_overload = step.kind == "slow" and self.plan.overloads_slow_disks
+                is_overload = step.kind == "slow" and self.plan.queues_new_segments
                 work_done.wait(OVERLOAD_S if is_overload else None)
             if act.name == "backlog" and step.lasts_s == WHILE_WORK_LASTS:
                 self._await_catch_up(node, step)

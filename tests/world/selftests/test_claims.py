@@ -3,8 +3,8 @@ from dataclasses import replace
 
 import pytest
 
-from claims import (DOCTOR, STATUS, Known, Said, contradictions, may_get_equal, promise_of,
-                    tells_of_loss)
+from claims import (DOCTOR, STATUS, Known, Said, contradictions, is_reported_file, may_get_equal,
+                    promise_of)
 from plan import PASSING, draw_usual
 
 PLAN = replace(draw_usual(1), hardware="cloud", disks=1)
@@ -68,13 +68,17 @@ def test_no_kind_of_harm_excuses_these_reports(said: Said, finding: str) -> None
         assert finding in "\n".join(contradictions(known(kind), said)), kind
 
 
-@pytest.mark.parametrize("line, is_loss", [
-    ('0 ERROR log: log failed dir=/logs/t-2 reason="Input/output error"', True),
-    ('0 ERROR log: log failed dir=/logs/t-2.id-future reason="Input/output error"', False),
-    ('0 WARN checkpoints: not written error="Input/output error"', False),
+@pytest.mark.parametrize("name, had_journal, is_reported", [
+    ("t-2/00000000000000000007.log", False, True),
+    ("t-2/00000000000000000007.timeindex", False, True),
+    (".millrace-journal", True, True),
+    (".millrace-journal", False, False),
+    ("t-2.id-future/00000000000000000007.log", True, False),
+    ("t-2/00000000000000000007.log.cleaned", True, False),
+    ("recovery-point-offset-checkpoint", True, False),
 ])
-def test_only_an_error_that_costs_something_must_be_reported(line, is_loss):
-    assert tells_of_loss(f"0 INFO node: started\n{line}\n") == is_loss
+def test_only_an_error_that_costs_something_must_be_reported(name, had_journal, is_reported):
+    assert is_reported_file(name, had_journal) == is_reported
 
 
 @pytest.mark.parametrize("rotten, different, waits", [({3}, 1, True), ({2}, 1, False),

@@ -149,18 +149,6 @@ def test_a_demoted_leader_loses_records_only_beside_a_harmed_follower(
     assert is_needless(story_of(harms)) == is_finding
 
 
-@pytest.mark.parametrize("harm, outdated_for_s, is_finding", [
-    (("closed", 1, 17, 30), 0.7, False),
-    (("closed", 1, 17, 30), 0.8, True),
-    (("closed", 2, 17, 30), 0.1, True),
-    (("closed", 1, 10, 19), 0.1, True),
-    (("isolate", 1, 17, 30), 0.1, True),  # its lease has ended before it is replaced
-])
-def test_only_a_half_broken_leader_may_tell_an_old_end(harm, outdated_for_s, is_finding):
-    assert judge.may_be_outdated(draw_usual(1), story_of([harm]), 1, 20,
-                                 outdated_for_s) != is_finding
-
-
 CHECK_FAILED = re.search(r'LOG_ERROR\("(.*?)"', (
     pathlib.Path(__file__).parents[3] / "proto" / "base" / "check.c").read_text())[1]
 
