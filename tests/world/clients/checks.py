@@ -1,11 +1,13 @@
-"""The promises of docs/guarantees.md and docs/queues.md, as pure functions of a history."""
+"""The promises of guarantees.md, queues.md and security.md, as pure functions of a history."""
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from itertools import zip_longest
 
 from .findings import Finding
-from .history import (NO_OFFSET, Changes, Commit, Group, Partition, Queue, Record, Transaction,
-                      Write, copy_key)
+from .history import (NO_OFFSET, Changes, Commit, End, Group, Partition, Queue, Record, Rights,
+                      Table, Transaction, Write, copy_key)
+
+RIGHTS_LAG_S = 11.0  # "When access ends" in docs/security.md
 
 Findings = Iterator[Finding]
 
@@ -22,8 +24,9 @@ def of_partition(p: Partition, log: list[Record], promised: list[Record]) -> Fin
             yield Finding("duplicate", f"{p} has {content} {count} times")
     for end in p.ends:
         if end.offset < end.known_offset:
-            yield Finding("end-went-back", f"broker {end.broker} said that {p} ends at "
-                          f"{end.offset}, after {end.known_offset} was known")
+            yield Finding("end-went-back", f"broker {end.broker} said that {p} "
+                          f"{'is stable up to' if end.is_stable else 'ends at'} {end.offset}, "
+                          f"after {end.known_offset} was known")
     if p.is_compacted:
         yield from _newest_kept(p, log, promised)
     else:
@@ -85,6 +88,51 @@ def _newest_kept(p: Partition, log: list[Record], promised: list[Record]) -> Fin
             yield Finding("lost", f"{p} has {found} as the newest of its key, and not {newest}")
 
 
+def _first_at(p: Partition, log: list[Record], time_ms: int) -> tuple[int, int]:
+    """Returns the offset and the time of the first record at or after a time."""
+    return next(((r.offset, p.times[r.offset]) for r in log if p.times[r.offset] >= time_ms),
+                (NO_OFFSET, -1))
+
+
+def of_searches(p: Partition, log: list[Record], is_excused: Callable[[End], bool]) -> Findings:
+    """A broker that finds nothing says that its log ends before the first such record."""
+    for search in p.searches:
+        offset, found_ms = _first_at(p, log, search.time_ms)
+        if (search.offset, search.found_ms) == (offset, found_ms):
+            continue
+        end = End(search.broker, offset, search.known_offset, search.asked_at)
+        if search.offset != NO_OFFSET or offset < search.known_offset and not is_excused(end):
+            yield Finding("wrong-offset", f"{p} answered {search}, and the log has the time "
+                          f"{found_ms} at offset {offset}")
+
+
+def stable_ends(p: Partition, transactions: list[Transaction]) -> Findings:
+    """A transaction that was committed in the end was open until its producer asked for that."""
+    records = [(t, record) for t in transactions if t.outcome == "done"
+               for partition, record in t.acknowledged if partition is p]
+    for end in (end for end in p.ends if end.is_stable):
+        for t, record in records:
+            if NO_OFFSET < record.offset < end.offset and end.answered_at < t.end_sent_at:
+                yield Finding("wrong-offset", f"broker {end.broker} said that {p} is stable up to "
+                              f"{end.offset}, while {t.name} was open at {record.offset}")
+                break
+
+
+def of_table(table: Table) -> Findings:
+    """After each read, the reader has the newest value of each key whose last change it has passed.
+    Only a tombstone that it passed after `delete.retention.ms` may have escaped it."""
+    values: dict[str, str | None] = {}
+    for read_at, read in table.reads:
+        values.update(record.content for record in read.records)
+        newest = {r.key: (sent_at, r) for sent_at, r in table.changes if sent_at < read_at}
+        for key, (sent_at, record) in newest.items():
+            is_late = record.value is None and read_at - sent_at >= table.tombstones_s
+            if (read.offset <= record.offset < read.end_offset and not is_late
+                    and values.get(key) != record.value):
+                yield Finding("table", f"a reader of {table.p} has {values.get(key)!r} after it "
+                              f"passed {record}, which was {read_at - sent_at:.1f} s old")
+
+
 def lost_with_acks1(p: Partition, log: list[Record]) -> list[Write]:
     """The writer ends with acks=all. If it got stuck before that, records behind the end of `log`
     may only be uncommitted."""
@@ -121,7 +169,7 @@ def copied_once(jobs: list[list[Record]], copies: list[Record], is_complete: boo
 
 
 def of_group(group: Group) -> Findings:
-    yield from _one_owner(group)
+    yield from one_owner(group)
     floors = _floors(group.commits)
     commits = {(commit.name, commit.partition): commit for commit in group.commits}
     for lookup in group.lookups:
@@ -151,7 +199,7 @@ def _floors(commits: list[Commit]) -> list[tuple[Commit, int]]:
     return floors
 
 
-def _one_owner(group: Group) -> Findings:
+def one_owner(group: Group) -> Findings:
     owners: dict[tuple[int, int], str] = {}
     for grant in group.grants:
         other = owners.setdefault((grant.partition, grant.epoch), grant.member)
@@ -159,9 +207,12 @@ def _one_owner(group: Group) -> Findings:
             yield Finding("two-owners", f"group {group.name} gave {other} the same as {grant}")
     for commit in group.commits:
         for grant in group.grants if commit.outcome == "done" else []:
-            if (grant.partition == commit.partition and grant.member != commit.member
-                    and grant.epoch >= commit.epoch and grant.at < commit.sent_at):
+            is_taken = (grant.partition == commit.partition and grant.member != commit.member
+                        and grant.epoch >= commit.epoch)
+            is_stale = group.is_classic and grant.epoch > commit.epoch
+            if (is_taken or is_stale) and grant.at < commit.sent_at:
                 yield Finding("zombie", f"group {group.name} accepted {commit} after {grant}")
+                break
 
 
 def finished_for_good(queue: Queue) -> Findings:
@@ -185,6 +236,22 @@ def none_dropped(queue: Queue, jobs: list[list[Record]], letters: list[Record]) 
             if (partition, record.offset) not in accepted and record.content not in dead:
                 yield Finding("dropped", f"job {partition}/{record.offset} was not accepted, and "
                               "has no dead letter")
+
+
+def of_rights(rights: Rights, lag_s: Callable[[float], float]) -> Findings:
+    """`lag_s` tells how long a change that was acknowledged at some time may take to count."""
+    for login, broker, access, sent_at, answered_at in rights.attempts:
+        uses = [("password", login.password, access != "no login")]
+        if access in ("served", "denied"):
+            uses.append(("ACL", login.acl, access == "served"))
+        for what, right, has_worked in uses:
+            where = f"at {sent_at:.3f}, broker {broker} gave {login} the result \"{access}\""
+            if has_worked and (answered_at < right.asked_at or sent_at > right.taken_at
+                               and sent_at > right.taken_at + lag_s(right.taken_at)):
+                yield Finding("trespass", f"{where}, and its {what} is {right}")
+            elif (not has_worked and right.given_at < sent_at and answered_at < right.doubted_at
+                  and sent_at > right.given_at + lag_s(right.given_at)):
+                yield Finding("locked-out", f"{where}, and its {what} is {right}")
 
 
 def changes_last(changes: Changes) -> Findings:

@@ -10,6 +10,7 @@ from typing import NamedTuple, TypeVar
 from . import errors
 from .findings import Finding
 from .history import Partition, Write
+from .sessions import Session
 from .wire import Address, Api, Connection, Lost, Reader, string
 
 FIND_COORDINATOR = Api("FindCoordinator", 10, 2)
@@ -46,6 +47,8 @@ class Shared:
         self.findings: list[Finding] = []
         self.counts: Counter[str] = Counter()
         self.dismissals: Container[int] = ()  # with these errors, the cluster sends a client away
+        self.rests: dict[str, list[tuple[float, float]]] = {}  # when each team dawdled
+        self.varies_batches = False  # in their compression, and in the ages of their records
         self.is_ending = False  # the faults are over, so clients finish their work
         self.has_all_jobs = False  # the writers have ended
 
@@ -71,7 +74,10 @@ class Client:
         self.rng = random.Random(shared.rng.getrandbits(64))
         self.connections: dict[int, Connection] = {}
         self.coordinators: dict[tuple[int, str], int] = {}
+        self.fetch_sessions: dict[int, Session] = {}  # by broker
+        self.team = name  # the clients that it can hold up have the same
         self.failures = 0  # in a row
+        self.was_put_off = False  # the coordinator has said that it is busy, and has done nothing
         self.last_trouble = "none"
         self.is_halted = self.is_done = False
         self.thread = threading.Thread(target=self._run, name=name, daemon=True)
@@ -103,10 +109,19 @@ class Client:
         if self.is_halted:
             raise Halted()
 
+    def dawdle(self, seconds: float) -> None:
+        """Pauses on purpose, while its team may have to wait."""
+        now = time.monotonic()
+        self.shared.rests.setdefault(self.team, []).append((now, now + seconds))
+        self.pause(seconds)
+
     def back_off(self) -> None:
         self.failures += 1
         seconds = min(BACKOFF_S * 2 ** min(self.failures - 1, 8), BACKOFF_S_MAX)
         self.pause(seconds * self.rng.uniform(0.8, 1.2))
+
+    def batch_rng(self) -> random.Random | None:
+        return self.rng if self.shared.varies_batches else None
 
     def takes_chance(self, probability: float) -> bool:
         """Decides whether to misbehave. Nobody does once the run is ending."""
@@ -196,6 +211,7 @@ class Client:
                         wait_s: float = 0) -> tuple[int, T] | None:
         """Sends a request once. Returns the error code, which is 0 or `allowed`, and what else
         `parse` found. Returns None, after a back-off, if the request should be sent again."""
+        self.was_put_off = False
         try:
             broker = self._coordinator(key)
             error, result = parse(self.call(broker, api, body, wait_s=wait_s))
@@ -206,8 +222,9 @@ class Client:
                 self.expect(api, broker, error, allowed)
                 self.failures = 0
                 return error, result
-            self.expect(api, broker, error, errors.NO_COORDINATOR | errors.COORDINATOR_BUSY)
-            if error not in errors.COORDINATOR_BUSY:
+            self.expect(api, broker, error, errors.ask_again(api.name))
+            self.was_put_off = error in errors.COORDINATOR_BUSY
+            if not self.was_put_off:
                 self.coordinators.pop(key, None)
                 self.disconnect(broker)
         self.back_off()

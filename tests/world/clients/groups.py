@@ -38,7 +38,10 @@ def look_up(client: Client, group: str, partitions: list[Partition]) -> list[Loo
                 index, offset = answer.take(">iq4x")
                 found.append(Lookup(index, offset, answer.string(), asked_at))
                 worst = answer.number(">h") or worst
-        return answer.number(">h") or worst, found
+        if not (error := answer.number(">h")):  # Java's consumer throws after any other here
+            client.expect(OFFSET_FETCH, client.coordinators[GROUP, group], worst,
+                          {errors.UNSTABLE_OFFSET_COMMIT})
+        return error or worst, found
 
     topic = compact_string(partitions[0].topic) + compact_numbers(p.index for p in partitions)
     body = compact_string(group) + compact_array([topic]) + b"\1"
@@ -72,7 +75,7 @@ class Member(Client):
     def __init__(self, shared: Shared, group: Group, number: int, jobs: list[Partition]) -> None:
         super().__init__(shared, f"{group.name} {number}")
         self.group, self.jobs, self.key = group, jobs, (GROUP, group.name)
-        self.member_id, self.epoch, self.commits = "", 0, 0
+        self.team, self.member_id, self.epoch, self.commits = group.name, "", 0, 0
         self.positions: dict[Partition, int] = {}  # of the partitions that it has
         self.committed: dict[Partition, int] = {}
 
@@ -89,12 +92,12 @@ class Member(Client):
             for records in consume(self, self.positions, 0.2).values():
                 self.count(f"read by {self.group.name}", len(records))
             if self.takes_chance(0.03):
-                self.pause(SESSION_MS / 1000 * self.rng.uniform(0.8, 1.6))
+                self.dawdle(SESSION_MS / 1000 * self.rng.uniform(0.8, 1.6))
             self.commit()
             if self.takes_chance(0.04):
                 self.leave()
                 self.positions = {}
-                self.pause(self.rng.uniform(0, 2))
+                self.dawdle(self.rng.uniform(0, 2))
             elif self.takes_chance(0.2):
                 self.group.lookups += look_up(self, self.group.name, self.jobs)
             self.pause(max(due - time.monotonic(), 0.01))

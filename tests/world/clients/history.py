@@ -2,12 +2,14 @@
 
 All times are seconds of the monotonic clock.
 """
+import math
 import time
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
 
 Content = tuple[str, str | None]  # a key, and a value or a tombstone
 Outcome = Literal["done", "refused", "unknown"]
+Access = Literal["no login", "denied", "logged in", "served"]  # only a replica can serve
 NO_OFFSET = -1  # DUPLICATE_SEQUENCE_NUMBER acknowledges a batch without telling its offset
 
 
@@ -43,8 +45,25 @@ class End(NamedTuple):
     """A broker's answer to the question for the latest offset."""
     broker: int
     offset: int
+    known_offset: int  # Partition.committed_end or stable_end when the question was sent
+    asked_at: float = 0
+    answered_at: float = 0
+    is_stable: bool = False  # the question had read_committed
+
+
+class Search(NamedTuple):
+    """A broker's answer to the question for the first offset at or after a time."""
+    broker: int
+    time_ms: int
+    offset: int
+    found_ms: int
     known_offset: int  # Partition.committed_end when the question was sent
     asked_at: float = 0
+
+
+class Acknowledgement(NamedTuple):
+    sent_at: float
+    end_offset: int
 
 
 @dataclass(eq=False)
@@ -60,6 +79,12 @@ class Partition:
     ends: list[End] = field(default_factory=list)
     committed_end: int = 0  # the highest offset that a client knows to be committed, plus one
     ends_known_at: dict[int, float] = field(default_factory=dict)  # each value of committed_end
+    stable_end: int = 0  # the same for the last stable offset
+    stable_known_at: dict[int, float] = field(default_factory=dict)
+    acknowledged_by: dict[int, Acknowledgement] = field(default_factory=dict)  # each broker's last
+    searches: list[Search] = field(default_factory=list)
+    times: dict[int, int] = field(default_factory=dict)  # of each offset that was read, in ms
+    read_at: list[float] = field(default_factory=list)  # when its leader gave a Tail records
     log: list[Record] | None = None  # what was read back at the end
 
     def __str__(self) -> str:
@@ -73,10 +98,28 @@ class Partition:
         self.committed_end = max(self.committed_end, end_offset)
         self.ends_known_at.setdefault(self.committed_end, time.monotonic())
 
+    def note_acknowledged(self, broker: int, sent_at: float, end_offset: int) -> None:
+        self.acknowledged_by[broker] = Acknowledgement(sent_at, end_offset)
+        self.note_committed(end_offset)
+
+    def note_stable(self, end_offset: int) -> None:
+        self.stable_end = max(self.stable_end, end_offset)
+        self.stable_known_at.setdefault(self.stable_end, time.monotonic())
+
     def outdated_for_s(self, end: End) -> float:
         """For how long a higher end had been known when the question was sent."""
-        return max((end.asked_at - at for offset, at in self.ends_known_at.items()
-                    if offset > end.offset), default=0)
+        known_at = self.stable_known_at if end.is_stable else self.ends_known_at
+        return max((end.asked_at - at for offset, at in known_at.items() if offset > end.offset),
+                   default=0)
+
+
+@dataclass
+class Table:
+    """A compacted partition with one writer, and what one reader got of it."""
+    p: Partition
+    tombstones_s: float  # delete.retention.ms
+    changes: list[tuple[float, Record]] = field(default_factory=list)  # with when each was sent
+    reads: list[tuple[float, Read]] = field(default_factory=list)  # with when each was answered
 
 
 @dataclass(eq=False)
@@ -87,6 +130,7 @@ class Transaction:
     was_replaced: bool = False  # another producer had its id before it sent the commit
     acknowledged: list[tuple[Partition, Record]] = field(default_factory=list)
     ended_at: float = 0  # when its commit or abort was confirmed
+    end_sent_at: float = 0
 
 
 class Grant(NamedTuple):
@@ -122,6 +166,7 @@ class Group:
     grants: list[Grant] = field(default_factory=list)
     commits: list[Commit] = field(default_factory=list)
     lookups: list[Lookup] = field(default_factory=list)
+    is_classic: bool = False  # so all members have one generation
 
 
 class Delivery(NamedTuple):
@@ -162,6 +207,53 @@ class Changes:
     topics: dict[str, bool] = field(default_factory=dict)  # whether it exists
     may_return: list[str] = field(default_factory=list)  # topics with an unanswered creation
     views: list[MetadataView] = field(default_factory=list)  # what was read back at the end
+
+
+@dataclass
+class Right:
+    """A password or an ACL. It is given once, and taken away at most once."""
+    asked_at: float = math.inf
+    given_at: float = math.inf  # when that was acknowledged
+    doubted_at: float = math.inf  # when the request to take it away was first sent
+    taken_at: float = math.inf
+
+
+class Login(NamedTuple):
+    user: str
+    secret: str
+    password: Right
+    acl: Right
+
+    def __str__(self) -> str:
+        return f"{self.user} with \"{self.secret}\""
+
+    def outcomes(self) -> tuple[Access, ...]:
+        """Returns what it gets when all changes have reached the broker."""
+        if self.password.taken_at < math.inf:
+            return ("no login",)
+        return ("denied",) if self.acl.taken_at < math.inf else ("served", "logged in")
+
+
+class Attempt(NamedTuple):
+    login: Login
+    broker: int
+    access: Access
+    sent_at: float
+    answered_at: float
+
+
+@dataclass
+class Rights:
+    logins: list[Login] = field(default_factory=list)
+    attempts: list[Attempt] = field(default_factory=list)
+
+
+class Work(NamedTuple):
+    """How a copier, or a group or a queue on one partition, got on."""
+    name: str
+    topics: tuple[str, ...]  # that it needs
+    steps: list[float]
+    rests: list[tuple[float, float]]  # when one of its clients paused on purpose
 
 
 def placed(contents: list[Content], offset: int) -> list[Record]:

@@ -32,7 +32,7 @@ class Worker(Client):
         super().__init__(shared, f"{queue.name} {number}")
         self.queue, self.jobs, self.key = queue, jobs, (GROUP, queue.name)
         self.identity = compact_string(queue.name) + compact_string(self.name)
-        self.epoch = 0
+        self.team, self.epoch = queue.name, 0
         self.assigned: list[Partition] = []
         self.sessions: dict[int, tuple[int, list[Partition]]] = {}  # the next epoch, by broker
 
@@ -44,7 +44,7 @@ class Worker(Client):
                 self._work_at(broker, partitions)
             if self.takes_chance(0.02):
                 self.disconnect(*self.connections)
-                self.pause(self.rng.uniform(0, 4))
+                self.dawdle(self.rng.uniform(0, 4))
             self.pause(max(due - time.monotonic(), 0.01))
         self._heartbeat(-1)
 
@@ -71,7 +71,7 @@ class Worker(Client):
         held = self._request(broker, SHARE_FETCH, {})
         while held:
             if self.takes_chance(0.02):
-                self.pause(LOCK_MS / 1000 * self.rng.uniform(0.8, 1.3))
+                self.dawdle(LOCK_MS / 1000 * self.rng.uniform(0.8, 1.3))
             acknowledgements: Acknowledgements = {}
             for index, offset in held:
                 if not self.takes_chance(0.02):

@@ -1,14 +1,16 @@
-"""Consumers without a group."""
+"""Fetch, and the consumers without a group."""
 import time
+from collections.abc import Callable, Iterable
 from struct import pack
 from typing import NamedTuple
 
 from . import batches, errors
 from .client import Client, Shared
-from .history import End, Partition, Read, Record
-from .wire import Api, Lost, array, string
+from .history import Partition, Read, Record
+from .sessions import Session, Want
+from .wire import Api, Lost, Reader, compact_array, compact_numbers, compact_string
 
-FETCH = Api("Fetch", 1, 11)
+FETCH = {False: Api("Fetch", 1, 12, True), True: Api("Fetch", 1, 16, True)}  # by Session.by_id
 LIST_OFFSETS = Api("ListOffsets", 2, 2)
 FETCH_BYTES = 1 << 20
 LATEST = -1
@@ -19,111 +21,174 @@ class Fetched(NamedTuple):
     high_watermark: int
 
 
-def fetch(client: Client, broker: int, positions: dict[Partition, int], wait_s: float,
-          timeout_s: float = 1.0) -> dict[Partition, Fetched]:
-    """Reads partitions of one topic from one broker. Leaves out those that fail."""
-    shared, first = client.shared, next(iter(positions))
-    leaders = {p: shared.leader(p) for p in positions}
-    wanted = array(pack(">iiqqi", p.index, leaders[p].epoch, offset, -1, FETCH_BYTES)
-                   for p, offset in positions.items())
-    body = (pack(">iiiibii", -1, int(wait_s * 1000), 1, FETCH_BYTES, first.is_transactional, 0, -1)
-            + array([string(first.topic) + wanted]) + array([]) + string(""))
+class Part(NamedTuple):
+    """What the answer to a Fetch says about one partition."""
+    error: int
+    high_watermark: int
+    aborted: list[tuple[int, int]]
+    data: bytes
+
+
+def fetch_body(shared: Shared, session: Session, wants: dict[Partition, Want], wait_s: float,
+               is_committed: bool) -> bytes:
+    def topics(partitions: list[Partition],
+               encode: Callable[[Iterable[Partition]], bytes]) -> bytes:
+        return compact_array(
+            (shared.topic_ids[topic] if session.by_id else compact_string(topic))
+            + encode(p for p in partitions if p.topic == topic)
+            for topic in dict.fromkeys(p.topic for p in partitions))
+
+    named, forgotten = session.changes(wants)
+    return ((b"" if session.by_id else pack(">i", -1))
+            + pack(">iiibii", int(wait_s * 1000), 1, FETCH_BYTES, is_committed, session.id,
+                   session.epoch)
+            + topics(named, lambda some: compact_array(
+                pack(">iiqiqi", p.index, *wants[p], -1, -1, FETCH_BYTES) for p in some))
+            + topics(forgotten, lambda some: compact_numbers(p.index for p in some))
+            + compact_string(""))
+
+
+def fetch_result(shared: Shared, session: Session,
+                 answer: Reader) -> tuple[int, int, dict[Partition, Part]]:
+    """Returns the error code, the session's id, and the partitions."""
+    names = {topic_id: name for name, topic_id in shared.topic_ids.items()}
+    (error, session_id), parts = answer.take(">4xhi"), {}
+    for _ in answer.structures():
+        partitions = shared.topics[names[answer.raw(16)] if session.by_id else answer.string()]
+        for _ in answer.structures():
+            index, code, high_watermark = answer.take(">ihq16x")
+            aborted = [(answer.number(">q"), answer.number(">q")) for _ in answer.structures()]
+            answer.take(">i")
+            parts[partitions[index]] = Part(code, high_watermark, aborted, answer.blob())
+    return error, session_id, parts
+
+
+def _exchange(client: Client, broker: int, session: Session, wants: dict[Partition, Want],
+              wait_s: float, timeout_s: float, is_committed: bool) -> dict[Partition, Part]:
+    shared, api = client.shared, FETCH[session.by_id]
+    is_repeat = session.epoch > 1 and client.takes_chance(0.01)
+    session.epoch -= is_repeat
+    body, news = fetch_body(shared, session, wants, wait_s, is_committed), session.news(broker)
     try:
-        answer = client.call(broker, FETCH, body, wait_s=wait_s, timeout_s=timeout_s)
+        answer = client.call(broker, api, body, wait_s=wait_s, timeout_s=timeout_s)
     except Lost:
+        session.restart(session.id)
         shared.doubt.set()
         return {}
-    client.expect(FETCH, broker, answer.number(">4xh4x"), ())
+    error, session_id, parts = fetch_result(shared, session, answer)
+    client.expect(api, broker, error, errors.NO_FETCH_SESSION if session.epoch > 0 else ())
+    if error:
+        client.count("fetch sessions lost")
+        session.restart(0 if error == errors.FETCH_SESSION_ID_NOT_FOUND else session.id)
+        return {}
+    client.count("incremental fetches", session.epoch > 0)
+    faults = ["accepts an old epoch"] if is_repeat else list(session.faults(wants, news, parts))
+    for fault in faults:
+        client.report("session", f"broker {broker}, in epoch {session.epoch}, {fault}")
+    told = {p: -1 if part.error else part.high_watermark for p, part in parts.items()}
+    session.advance(session_id, wants, told, time.monotonic())
+    return {p: part for p, part in parts.items() if p in wants}
+
+
+def fetch(client: Client, broker: int, positions: dict[Partition, int], wait_s: float,
+          timeout_s: float = 1.0, session: Session | None = None,
+          is_committed: bool = False) -> dict[Partition, Fetched]:
+    """Reads from one broker. Leaves out partitions that fail, and in a session those without news.
+    Partitions with transactions are always read with read_committed."""
+    shared, session = client.shared, session or Session(epoch=-1)
+    leaders = {p: shared.leader(p) for p in positions}
+    wants = {p: Want(leaders[p].epoch, offset) for p, offset in positions.items()}
+    is_committed |= any(p.is_transactional for p in positions)
     results = {}
-    for _ in answer.structures():
-        partitions = shared.topics[answer.string()]
-        for _ in answer.structures():
-            index, error, high_watermark = answer.take(">ihq16x")
-            aborted = [(answer.number(">q"), answer.number(">q")) for _ in answer.structures()]
-            p, _, data = partitions[index], answer.take(">i"), answer.blob()
-            if error == errors.CORRUPT_MESSAGE:
-                client.report_damage(broker, p, "CORRUPT_MESSAGE")
-                continue
-            if error:
-                # A follower may be behind the consumer. A leader has every committed record.
-                behind = {errors.OFFSET_OUT_OF_RANGE} if leaders[p].broker != broker else set()
-                client.expect(FETCH, broker, error, errors.READ_AGAIN | behind)
-                shared.doubt.set()
-                continue
-            try:
-                records, end_offset = batches.visible(data, positions[p], aborted)
-            except batches.Damaged as damage:
-                client.report_damage(broker, p, str(damage))
-                continue
-            results[p] = Fetched(Read(positions[p], end_offset, records), high_watermark)
-            p.note_committed(end_offset)
+    for p, part in _exchange(client, broker, session, wants, wait_s, timeout_s,
+                             is_committed).items():
+        if part.error == errors.CORRUPT_MESSAGE:
+            client.report_damage(broker, p, "CORRUPT_MESSAGE")
+            continue
+        if part.error:
+            # A follower may be behind the consumer. A leader has every committed record.
+            behind = {errors.OFFSET_OUT_OF_RANGE} if leaders[p].broker != broker else set()
+            client.expect(FETCH[session.by_id], broker, part.error, errors.FETCH_AGAIN | behind)
+            shared.doubt.set()
+            continue
+        try:
+            records, end_offset = batches.visible(part.data, wants[p].offset, part.aborted, p.times)
+        except batches.Damaged as damage:
+            client.report_damage(broker, p, str(damage))
+            continue
+        results[p] = Fetched(Read(wants[p].offset, end_offset, records), part.high_watermark)
+        p.note_committed(end_offset)
+        if p.is_transactional:
+            p.note_stable(end_offset)
     return results
+
+
+def read_on(client: Client, broker: int, positions: dict[Partition, int], wait_s: float,
+            is_committed: bool = False) -> dict[Partition, Read]:
+    """Fetches in the client's session with this broker. Notes and returns the reads that get on."""
+    if broker not in client.fetch_sessions:
+        has_ids = len(client.shared.topic_ids) == len(client.shared.topics)
+        client.fetch_sessions[broker] = Session(by_id=has_ids and client.rng.random() < 0.7)
+    fetched = fetch(client, broker, positions, wait_s, 1.0, client.fetch_sessions[broker],
+                    is_committed)
+    reads = {p: read for p, (read, _) in fetched.items() if read.end_offset > read.offset}
+    for p, read in reads.items():
+        p.reads.append(read)
+    return reads
 
 
 def consume(client: Client, positions: dict[Partition, int],
             wait_s: float) -> dict[Partition, list[Record]]:
-    """Fetches once from each leader, notes the reads, and moves the positions."""
+    """Fetches once from each leader, and moves the positions."""
     led, got = client.shared.by_leader(positions), {}
     for broker, partitions in led.items():
         wanted = {p: positions[p] for p in partitions}
-        for p, (read, _) in fetch(client, broker, wanted, wait_s / len(led)).items():
-            if read.end_offset > read.offset:
-                p.reads.append(read)
-                positions[p], got[p] = read.end_offset, read.records
+        for p, read in read_on(client, broker, wanted, wait_s / len(led)).items():
+            positions[p], got[p] = read.end_offset, read.records
     return got
 
 
 class Tail(Client):
-    """Reads along, sometimes from a follower."""
+    """Reads along at one broker: the partitions that it leads, and now and then some that it
+    follows. Without a broker, it goes from replica to replica of the first partition."""
 
-    def __init__(self, shared: Shared, p: Partition) -> None:
-        super().__init__(shared, f"reader of {p}")
-        self.p = p
+    def __init__(self, shared: Shared, *partitions: Partition, broker: int | None = None) -> None:
+        super().__init__(shared, f"reader of {partitions[0]}" if broker is None
+                         else f"reader at broker {broker}")
+        self.partitions, self.home = partitions, broker
+        self.is_committed = any(p.is_transactional for p in partitions)
+        self.positions: dict[Partition, int] = {}
 
     def work(self) -> None:
-        p, offset = self.p, 0
         while not self.shared.is_ending:
-            leader = self.shared.leader(p)
-            is_any = leader.replicas and self.rng.random() < 0.25
-            broker = self.rng.choice(leader.replicas) if is_any else leader.broker
-            fetched = fetch(self, broker, {p: offset}, 1.0).get(p)
-            if fetched is not None and fetched.read.end_offset > offset:
-                p.reads.append(fetched.read)
-                offset = fetched.read.end_offset
-                self.count(f"read from {p.topic}", len(fetched.read.records))
+            broker = self._some_replica() if self.home is None else self.home
+            followed = [p for p in self.partitions if self.home is None or self.rng.random() < 0.15]
             # Without a pause, the next Fetch waits at the end, and gets a record at its earliest.
-            if fetched is None or self.rng.random() < 0.6:
-                self.pause(self.rng.uniform(0.3, 1.2))
-
-
-class EndWatcher(Client):
-    """Asks one broker where the partitions end, whether it leads them or not. So it also asks a
-    leader that was replaced, and does not know that yet."""
-
-    def __init__(self, shared: Shared, broker: int, partitions: list[Partition]) -> None:
-        super().__init__(shared, f"watcher of broker {broker}")
-        self.broker, self.partitions = broker, partitions
-
-    def work(self) -> None:
-        wanted = array(pack(">iq", p.index, LATEST) for p in self.partitions)
-        body = pack(">ib", -1, 0) + array([string(self.partitions[0].topic) + wanted])
-        while not self.shared.is_ending:
+            # Only such a row of requests lets partitions of a session become idle.
+            while self._read(broker, followed) and self.takes_chance(0.7):
+                pass
             self.pause(self.rng.uniform(0.3, 1.2))
-            known, asked_at = [p.committed_end for p in self.partitions], time.monotonic()
-            try:
-                answer = self.call(self.broker, LIST_OFFSETS, body)
-            except Lost:
-                continue
-            answer.take(">ii"), answer.string()
-            for _ in answer.structures():
-                index, error, offset = answer.take(">ih8xq")
-                self.expect(LIST_OFFSETS, self.broker, error,
-                            errors.READ_AGAIN | {errors.REQUEST_TIMED_OUT})
-                if not error:
-                    end = End(self.broker, offset, known[index], asked_at)
-                    self.partitions[index].ends.append(end)
-                    self.partitions[index].note_committed(offset)
-                    self.count("ends")
+
+    def _some_replica(self) -> int:
+        leader = self.shared.leader(self.partitions[0])
+        is_any = leader.replicas and self.rng.random() < 0.25
+        return self.rng.choice(leader.replicas) if is_any else leader.broker
+
+    def _read(self, broker: int, followed: list[Partition]) -> bool:
+        leaders = {p: self.shared.leader(p) for p in self.partitions}
+        self.positions = {
+            p: self.positions.get(p, p.reads[-1].end_offset if p.reads else 0)
+            for p, leader in leaders.items()
+            if leader.broker == broker or p in followed and broker in leader.replicas}
+        if not self.positions:
+            return False
+        reads = read_on(self, broker, self.positions, 1.0, self.is_committed)
+        for p, read in reads.items():
+            self.positions[p] = read.end_offset
+            self.count(f"read from {p.topic}", len(read.records))
+            if leaders[p].broker == broker:
+                p.read_at.append(time.monotonic())
+        return bool(reads)
 
 
 class FinalReader(Client):

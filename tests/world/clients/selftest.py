@@ -4,14 +4,21 @@ import pathlib
 import random
 import sys
 import unittest
+from dataclasses import replace
 
 sys.path[0] = str(pathlib.Path(__file__).resolve().parents[1])
 
-from clients import batches, checks  # noqa: E402
+import progress  # noqa: E402
+from clients import ClientPlan, Work, batches, checks, errors  # noqa: E402
 from clients.client import Client, Shared  # noqa: E402
-from clients.history import (NO_OFFSET, Changes, Commit, Delivery, End, Grant,  # noqa: E402
-                             Group, Lookup, MetadataView, Partition, Queue, Read, Record,
-                             Transaction, Verdict, Write)
+from clients.groups import JOIN_GROUP, SYNC_GROUP  # noqa: E402
+from clients.history import (NO_OFFSET, Attempt, Changes, Commit, Delivery, End,  # noqa: E402
+                             Grant, Group, Login, Lookup, MetadataView, Partition, Queue, Read,
+                             Record, Right, Rights, Search, Table, Transaction, Verdict, Write)
+from clients.sessions import Session, Want  # noqa: E402
+from clients.transactions import Fenced, Transactor  # noqa: E402
+from plan import draw_usual  # noqa: E402
+from story import Harm, Placement, Story  # noqa: E402
 
 A, B, C = Record(0, "w", "1"), Record(1, "w", "2"), Record(2, "w", "3")
 
@@ -79,7 +86,104 @@ class Partitions(unittest.TestCase):
         self.assertEqual(compacted([at(0, B)], [A, B]), {"moved"})
 
 
+class Offsets(unittest.TestCase):
+    def test_search_by_time(self):
+        def judge(time_ms, offset, found_ms, known_offset=3, is_excused=False):
+            p = Partition("t", 0, times={0: 10, 1: 30, 2: 20},
+                          searches=[Search(1, time_ms, offset, found_ms, known_offset)])
+            return rules(checks.of_searches(p, [A, B, C], lambda end: is_excused))
+        self.assertFalse(judge(10, 0, 10) | judge(20, 1, 30) | judge(31, NO_OFFSET, -1))
+        self.assertFalse(judge(11, NO_OFFSET, -1, 1) | judge(11, NO_OFFSET, -1, 2, True))
+        for wrong in (20, 2, 20), (10, 0, 11), (11, NO_OFFSET, -1, 2), (31, 3, 40, 3, True):
+            self.assertEqual(judge(*wrong), {"wrong-offset"})
+
+    def test_last_stable_offset(self):
+        def judge(offset, answered_at, outcome="done"):
+            p = Partition("t", 0, ends=[End(1, offset, 0, 0, answered_at, True)])
+            return rules(checks.stable_ends(
+                p, [Transaction("t", outcome, acknowledged=[(p, B)], end_sent_at=5)]))
+        self.assertFalse(judge(1, 4) | judge(2, 6) | judge(2, 4, "refused"))
+        self.assertEqual(judge(2, 4), {"wrong-offset"})
+
+
+class Tables(unittest.TestCase):
+    def test_lagging_reader(self):
+        def judge(newest, read_at, *records):
+            reads = [(1.5, Read(0, 1, [A])), (read_at, Read(1, 2, list(records)))]
+            return rules(checks.of_table(Table(Partition("t", 0), 8, [(1, A), (2, newest)], reads)))
+        tombstone = Record(1, "w", None)
+        self.assertFalse(judge(B, 3, B) | judge(tombstone, 3, tombstone) | judge(tombstone, 10))
+        self.assertEqual(judge(B, 99), {"table"})
+        self.assertEqual(judge(tombstone, 9), {"table"})
+
+    def test_value_may_be_gone_once_a_newer_one_is_sent(self):
+        def judge(newer_at):
+            changes, reads = [(1, A), (newer_at, B)], [(3, Read(0, 1, []))]
+            return rules(checks.of_table(Table(Partition("t", 0), 8, changes, reads)))
+        self.assertFalse(judge(2))
+        self.assertEqual(judge(4), {"table"})
+
+
+class Sessions(unittest.TestCase):
+    def setUp(self):
+        self.p, self.q, self.r = (Partition("t", index) for index in range(3))
+        self.session, self.wants = Session(), {self.p: Want(0, 5), self.q: Want(0, 5)}
+        self.session.advance(7, self.wants, {self.p: 5, self.q: 5}, now=10)
+
+    def is_wrong(self, wanted, answered):
+        return any(self.session.faults(wanted, self.session.news(1), answered))
+
+    def test_request_has_only_changes(self):
+        self.assertEqual(self.session.changes(self.wants), ([], []))
+        self.assertEqual(self.session.changes({self.p: Want(1, 5), self.r: Want(0, 0)}),
+                         ([self.p, self.r], [self.q]))
+        self.session.restart(7)
+        self.assertEqual((self.session.epoch, self.session.changes(self.wants)),
+                         (0, ([self.p, self.q], [])))
+
+    def test_new_partition_is_told_and_forgotten_one_is_not(self):
+        self.assertFalse(self.is_wrong([self.p, self.r], [self.r]))
+        self.assertTrue(self.is_wrong([self.p, self.r], []))
+        self.assertTrue(self.is_wrong([self.p], [self.q]))
+
+    def test_partition_is_dropped(self):
+        for broker, sent_at, end, is_owed in [(2, 11, 6, False), (1, 9, 6, False),
+                                              (1, 11, 5, False), (1, 11, 6, True)]:
+            self.p.note_acknowledged(broker, sent_at, end)
+            self.assertEqual(self.is_wrong(self.wants, []), is_owed)
+            self.assertFalse(self.is_wrong(self.wants, [self.p]))
+
+
+class Scripted(Transactor):
+    """Its coordinator gives the listed answers. None is no answer."""
+
+    def __init__(self, *answers):
+        super().__init__(Shared(random.Random(1), {}), "producer", [])
+        self.answers = list(answers)
+
+    def try_coordinator(self, *_):
+        error = self.answers.pop(0)
+        self.was_put_off = error in errors.COORDINATOR_BUSY
+        return None if error is None or self.was_put_off else (error, self.producer)
+
+    def findings_when_fenced(self):
+        self.initialize()
+        try:
+            while True:
+                self.begin()
+                self.end(commits=True)
+        except Fenced:
+            return rules(self.shared.findings)
+
+
 class Transactions(unittest.TestCase):
+    def test_request_without_an_answer_excuses_only_the_next_transaction(self):
+        def judge(*answers):
+            return Scripted(*answers, errors.PRODUCER_FENCED).findings_when_fenced()
+        self.assertFalse(judge(None, 0))
+        for answers in [0], [None, 0, 0], [errors.CONCURRENT_TRANSACTIONS, 0]:
+            self.assertEqual(judge(*answers), {"fenced"})
+
     def test_all_or_nothing(self):
         p = Partition("t", 0)
         for outcome, visible, promised in [("done", set(), [A]), ("unknown", {"t"}, [A]),
@@ -135,6 +239,24 @@ class Groups(unittest.TestCase):
         self.assertEqual(judge(1), {"two-owners"})
         self.assertEqual(judge(2, commit(6)), {"zombie"})
 
+    def test_stale_generation_of_the_same_owner(self):
+        def judge(is_classic, *commits):
+            grants = [Grant("a", 1, 0, 0), Grant("a", 2, 0, 5)]
+            return rules(checks.one_owner(Group("g", grants, list(commits), [], is_classic)))
+        self.assertFalse(judge(True, commit(4), commit(6, epoch=2)) | judge(False, commit(6)))
+        self.assertEqual(judge(True, commit(6)), {"zombie"})
+
+    def test_error_code_depends_on_the_api(self):
+        def judge(api):
+            client = Client(Shared(random.Random(1), {}), "member")
+            client.coordinators[0, "g"] = 1
+            client.call = client.back_off = lambda *_, **__: None
+            client.try_coordinator((0, "g"), api, b"",
+                                   lambda _: (errors.COORDINATOR_LOAD_IN_PROGRESS, None))
+            return rules(client.shared.findings)
+        self.assertFalse(judge(JOIN_GROUP))
+        self.assertEqual(judge(SYNC_GROUP), {"error-code"})
+
 
 class Queues(unittest.TestCase):
     def test_finished_job_comes_again(self):
@@ -166,7 +288,72 @@ class Metadata(unittest.TestCase):
             self.assertEqual(judge(**wrong), {"metadata-lost"})
 
 
+class Logins(unittest.TestCase):
+    @staticmethod
+    def judge(changed, access, sent_at):
+        """The changed right is given at 10, and taken away at 30. Brokers may lag by 5 s."""
+        login = Login("u", "secret", Right(0, 0), Right(0, 0))
+        login = login._replace(**{changed: Right(9, 10, 29, 30)})
+        attempt = Attempt(login, 1, access, sent_at, sent_at + 0.5)
+        return rules(checks.of_rights(Rights([login], [attempt]), lambda _: 5))
+
+    def test_access_begins_and_ends(self):
+        for changed, refusal in ("password", "no login"), ("acl", "denied"):
+            for sent_at in 9, 20, 34:
+                self.assertFalse(self.judge(changed, "served", sent_at))
+            for sent_at in 8, 36:
+                self.assertEqual(self.judge(changed, "served", sent_at), {"trespass"})
+            for sent_at in 8, 14, 28.9, 36:
+                self.assertFalse(self.judge(changed, refusal, sent_at))
+            self.assertEqual(self.judge(changed, refusal, 16), {"locked-out"})
+
+    def test_old_password_must_not_even_log_in(self):
+        self.assertEqual(self.judge("password", "denied", 36), {"trespass", "locked-out"})
+        self.assertFalse(self.judge("acl", "logged in", 36))
+
+
+class Progress(unittest.TestCase):
+    PLAN = replace(draw_usual(1), voters=3, settings={}, clients=ClientPlan(3, 2, 1))
+
+    @staticmethod
+    def story(*killed):
+        """These nodes are down from 20 to 60."""
+        return Story(0, [Harm("kill", node, 0, 0, 20, 60) for node in killed],
+                     {("t", 0): [Placement(0, (1, 2, 3))]}, [1])
+
+    def test_work_gets_on_while_it_can(self):
+        def judge(until, killed, *rests):
+            work = Work("group", ("t",), [20], list(rests))
+            return rules(progress.work_stalls(self.PLAN, self.story(*killed), [work], until))
+        self.assertFalse(judge(29, [1]) | judge(69, [1, 2]) | judge(33, [1], (21, 25)))
+        for wrong in (31, [1]), (71, [1, 2]), (35, [1], (10, 21), (22, 25), (23, 24)):
+            self.assertEqual(judge(*wrong), {"stall"})
+
+    def test_reader_waits_only_from_the_next_write_on(self):
+        def judge(written_at, read_at, *killed):
+            writes = [Write("t", 0, -1, 1, at, at, 0) for at in (19, written_at)]
+            return rules(progress.read_stalls(self.PLAN, self.story(*killed), writes,
+                                              {("t", 0): [19.5, read_at]}, 50))
+        self.assertFalse(judge(21, 25, 1) | judge(30, 34, 1) | judge(21, 45, 1, 2))
+        self.assertEqual(judge(21, 27, 1), {"stall"})
+
+    def test_rights_may_lag_only_beside_a_harm(self):
+        self.assertEqual([progress.rights_lag_s(self.PLAN, self.story(1), at)
+                          for at in (19, 21, 69, 71)], [0, 11, 11, 0])
+
+
 class Batches(unittest.TestCase):
+    def test_codecs_and_times(self):
+        rng, codecs = random.Random(1), set()
+        for _ in range(20):
+            data = batches.build([A.content, B.content, C.content], rng=rng)
+            batch, = batches.read(data)
+            base_ms, max_ms = batches.HEADER.unpack_from(data)[7:9]
+            self.assertEqual((batch.records, batch.times_ms[0], max(batch.times_ms)),
+                             ([A, B, C], base_ms, max_ms))
+            codecs.add(batch.attributes)
+        self.assertEqual(codecs, {0, batches.GZIP, batches.ZSTD})
+
     def test_checksum(self):
         self.assertEqual(batches.crc32c(b"123456789"), 0xE3069283)
         large = batches.build([("k", "v")], is_large=True)

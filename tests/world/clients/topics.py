@@ -27,7 +27,7 @@ class Directory(Client):
         while True:
             self.shared.doubt.clear()
             try:
-                self._learn(self.call_any(METADATA, body + b"\0\0", METADATA_S)[1])
+                self._learn(*self.call_any(METADATA, body + b"\0\0", METADATA_S))
             except Lost:
                 self.shared.doubt.set()
                 self.pause(0.05)
@@ -36,7 +36,7 @@ class Directory(Client):
             self.shared.doubt.wait(AGE_S_MAX)
             self.pause(0)
 
-    def _learn(self, answer: Reader) -> None:
+    def _learn(self, asked: int, answer: Reader) -> None:
         if answer.data[answer.at:] == self.last_answer:
             return
         self.last_answer = answer.data[answer.at:]
@@ -46,10 +46,12 @@ class Directory(Client):
         answer.string(), answer.take(">i")
         for _ in answer.structures():
             error, name, (topic_id,) = answer.number(">h"), answer.string(), answer.take(">16sx")
+            self.expect(METADATA, asked, error, errors.NO_METADATA)
             if not error:
                 self.shared.topic_ids[name] = topic_id
             for _ in answer.structures():
-                index, broker, epoch = answer.take(">2xiii")
+                error, index, broker, epoch = answer.take(">hiii")
+                self.expect(METADATA, asked, error, {errors.LEADER_NOT_AVAILABLE})
                 replicas, _, _ = answer.numbers(), answer.numbers(), answer.numbers()
                 p = self.shared.topics[name][index]
                 known = self.shared.leader(p)

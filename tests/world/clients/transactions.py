@@ -38,22 +38,26 @@ class Transactor(Client):
         self.sequences: dict[Partition, int] = {}
         self.transaction, self.began_at = Transaction(""), 0.0
         self.was_repeated = False  # the last request to a coordinator
-        # A request that was given up may still raise the epoch or begin a transaction.
-        self.may_be_fenced = False
+        # A request that was given up may still raise the epoch or begin a transaction. That is over
+        # when the coordinator has confirmed a whole transaction that began later.
+        self.given_up_at: float | None = None
 
     def _ask(self, key: tuple[int, str], api: Api, body: bytes,
-             parse: Callable[[Reader], tuple[int, T]]) -> T:
+             parse: Callable[[Reader], tuple[int, T]],
+             allowed: frozenset[int] = ENDED) -> tuple[int, T]:
         self.was_repeated = False
-        while (result := self.try_coordinator(key, api, body, parse, ENDED)) is None:
-            self.was_repeated = True
-            self.may_be_fenced |= api in (INIT_PRODUCER_ID, ADD_PARTITIONS, ADD_OFFSETS)
-        if result[0]:
+        while (result := self.try_coordinator(key, api, body, parse, allowed)) is None:
+            if not self.was_put_off:
+                self.was_repeated = True
+                if api in (INIT_PRODUCER_ID, ADD_PARTITIONS, ADD_OFFSETS):
+                    self.given_up_at = time.monotonic()
+        if result[0] in ENDED:
             raise self._fenced()
-        return result[1]
+        return result
 
     def _fenced(self) -> Fenced:
         is_overdue = time.monotonic() - self.began_at >= TIMEOUT_MS / 1000
-        if not (is_overdue or self.may_be_fenced or self.transaction.was_replaced):
+        if not (is_overdue or self.given_up_at is not None or self.transaction.was_replaced):
             self.report("fenced", f"{self.transaction.name} was neither replaced nor overdue, and "
                         + self.last_trouble)
         self.count("producers fenced")
@@ -65,7 +69,8 @@ class Transactor(Client):
     def initialize(self) -> None:
         """Begins as a new producer, which aborts the open transaction of the last one."""
         body = compact_string(self.id) + pack(">iqh", TIMEOUT_MS, -1, -1)
-        self.producer = self._ask((TRANSACTION, self.id), INIT_PRODUCER_ID, body, producer_result)
+        _, self.producer = self._ask((TRANSACTION, self.id), INIT_PRODUCER_ID, body,
+                                     producer_result, frozenset())
         self.version, self.sequences = self.rng.choice((1, 2)), {}
 
     def begin(self) -> None:
@@ -87,7 +92,7 @@ class Transactor(Client):
             sequence = self.sequences.get(p, 0)
             self.sequences[p] = sequence + len(contents)
             waiting[p] = contents, batches.build(contents, self.producer, sequence,
-                                                 batches.TRANSACTIONAL)
+                                                 batches.TRANSACTIONAL, rng=self.batch_rng())
         while True:
             for broker, partitions in self.shared.by_leader(waiting).items():
                 self._produce(broker, partitions, waiting)
@@ -98,7 +103,7 @@ class Transactor(Client):
 
     def _produce(self, broker: int, partitions: list[Partition],
                  waiting: dict[Partition, tuple[list[Content], bytes]]) -> None:
-        api = PRODUCE[self.version]
+        api, sent_at = PRODUCE[self.version], time.monotonic()
         body = produce_body({p: waiting[p][1] for p in partitions}, ALL, self.id)
         try:
             results = produce_results(self.call(broker, api, body, led=partitions[0]))
@@ -106,38 +111,45 @@ class Transactor(Client):
             return
         for p in partitions:
             error, offset = results[p.topic, p.index]
-            self.expect(api, broker, error,
-                        errors.WRITE_AGAIN | ENDED | {errors.CONCURRENT_TRANSACTIONS})
+            self.expect(api, broker, error, errors.WRITE_AGAIN | ENDED)
             if error in ENDED:
                 raise self._fenced()
             if not error:
                 records = placed(waiting.pop(p)[0], offset)
                 self.transaction.acknowledged += [(p, record) for record in records]
-                p.note_committed(records[-1].offset + 1)
+                p.note_acknowledged(broker, sent_at, records[-1].offset + 1)
 
-    def send_offsets(self, positions: dict[Partition, int]) -> None:
+    def commit_offsets(self, positions: dict[Partition, int], member_id: str = "", epoch: int = -1,
+                       refusals: frozenset[int] = frozenset()) -> bool:
+        """Returns False after one of the refusals. The transaction must then be aborted."""
         group = compact_string(GROUP_NAME)
         if self.version == 1:
             self._ask((TRANSACTION, self.id), ADD_OFFSETS, self._identity() + group, only_error)
-        body = (compact_string(self.id) + group + pack(">qhi", *self.producer, -1)
-                + compact_string("") + NULL + offsets_field(positions, self.transaction.name))
-        self._ask((GROUP, GROUP_NAME), TXN_OFFSET_COMMIT[self.version], body, partition_errors)
+        body = (compact_string(self.id) + group + pack(">qhi", *self.producer, epoch)
+                + compact_string(member_id) + NULL
+                + offsets_field(positions, self.transaction.name))
+        error, _ = self._ask((GROUP, GROUP_NAME), TXN_OFFSET_COMMIT[self.version], body,
+                             partition_errors, ENDED | refusals)
+        return not error
 
     def end(self, commits: bool) -> None:
         key, api = (TRANSACTION, self.id), END_TXN[self.version]
         body = self._identity() + pack(">?", commits)
         self.transaction.outcome = "unknown" if commits else "refused"
+        self.transaction.end_sent_at = time.monotonic()
         try:
             if self.version == 1:
                 self._ask(key, api, body, only_error)
             else:
-                self.producer, self.sequences = self._ask(key, api, body, producer_result), {}
+                self.producer, self.sequences = self._ask(key, api, body, producer_result)[1], {}
         except Fenced:
             if not self.was_repeated:
                 self.transaction.outcome = "refused"
             raise
         self.transaction.outcome = "done" if commits else "refused"
         self.transaction.ended_at = time.monotonic()
+        if self.given_up_at is not None and self.given_up_at < self.began_at:
+            self.given_up_at = None
         self.count("transactions committed" if commits else "transactions aborted")
 
 
@@ -148,7 +160,7 @@ class Copier(Transactor):
     def __init__(self, shared: Shared, name: str, transactions: list[Transaction],
                  jobs: list[Partition], targets: list[list[Partition]]) -> None:
         super().__init__(shared, name, transactions)
-        self.jobs, self.targets = jobs, targets
+        self.jobs, self.targets, self.team = jobs, targets, GROUP_NAME
 
     def work(self) -> None:
         while True:
@@ -160,15 +172,26 @@ class Copier(Transactor):
             except Fenced:
                 self.back_off()
 
+    def own_jobs(self) -> list[Partition]:
+        return self.jobs
+
+    def send_offsets(self, positions: dict[Partition, int]) -> bool:
+        return self.commit_offsets(positions)
+
+    def _positions(self, partitions: list[Partition]) -> dict[Partition, int]:
+        by_index = {p.index: p for p in partitions}
+        return {by_index[lookup.partition]: max(lookup.offset, 0)
+                for lookup in (look_up(self, GROUP_NAME, partitions) if partitions else [])}
+
     def _copy_some(self) -> bool:
         """Returns False when all jobs are copied."""
-        by_index = {p.index: p for p in self.jobs}
-        positions = {by_index[lookup.partition]: max(lookup.offset, 0)
-                     for lookup in look_up(self, GROUP_NAME, self.jobs)}
-        if self.shared.has_all_jobs and all(at >= p.committed_end for p, at in positions.items()):
+        if self.shared.has_all_jobs and all(at >= p.committed_end
+                                            for p, at in self._positions(self.jobs).items()):
             return False
+        positions = self._positions(self.own_jobs())
         keys: dict[Partition, list[str]] = {}
-        for source, records in consume(self, positions, 0.3).items():
+        got = consume(self, positions, 0.3)
+        for source, records in got.items():
             for record in records:
                 for partitions in self.targets:
                     p = partitions[record.offset // 4 % len(partitions)]
@@ -177,15 +200,17 @@ class Copier(Transactor):
                     if (key := copy_key(source.index, offset)) not in keys.setdefault(p, []):
                         keys[p].append(key)
         if keys:
-            self._transact(keys, positions)
+            self._transact(keys, {p: positions[p] for p in got})
         return True
 
     def _transact(self, keys: dict[Partition, list[str]], positions: dict[Partition, int]) -> None:
         self.begin()
         self.write(keys)
-        self.send_offsets(positions)
+        if not self.send_offsets(positions):
+            self.end(commits=False)
+            return
         if self.takes_chance(0.03):
-            self.pause(TIMEOUT_MS / 1000 * self.rng.uniform(0.9, 1.3))
+            self.dawdle(TIMEOUT_MS / 1000 * self.rng.uniform(0.9, 1.3))
         if self.takes_chance(0.08):
             self._commit_as_zombie()
         else:
@@ -216,7 +241,7 @@ class Deserter(Transactor):
         while not self.shared.is_ending:
             if self.takes_chance(0.06):
                 self.id = f"deserter {len(self.transactions)}"
-                self.may_be_fenced = False
+                self.given_up_at = None
                 try:
                     self.initialize()
                     self.begin()

@@ -1,4 +1,5 @@
 """Chooses the topics and clients of a plan, runs them, and judges their history."""
+import functools
 import random
 import time
 from collections import Counter
@@ -9,13 +10,18 @@ from . import checks
 from .admins import Admin, MetadataReader
 from .batches import FILLER_BYTES
 from .client import Client, Shared
+from .copiers import GroupCopier
 from .findings import Finding
 from .groups import HEARTBEAT_MS, SESSION_MS, ClassicMember, ConsumerMember
-from .history import Changes, Commit, Group, Partition, Queue, Record, Transaction, Verdict, Write
+from .history import (Changes, Commit, End, Group, Partition, Queue, Record, Rights, Table,
+                      Transaction, Verdict, Work, Write)
+from .logins import FinalGuest, Guest, Warden
 from .queues import LOCK_MS, Worker
-from .readers import EndWatcher, FinalReader, Tail
+from .readers import FinalReader, Tail
+from .tables import TOMBSTONES_S, TableReader, TableWriter
 from .topics import Creator, Directory
-from .transactions import Copier, Deserter
+from .transactions import GROUP_NAME, Deserter
+from .watchers import Watcher
 from .wire import Address
 from .writers import Acks1Writer, BurstWriter, IdempotentWriter, KeyWriter
 
@@ -35,6 +41,7 @@ NODE_SETTINGS = {
     "log.cleaner.backoff.ms": "1000",
 }
 JOBS, COPIES, COMPACTED_COPIES, LETTERS = "jobs", "copies", "compacted-copies", "dlq.jobs"
+TABLE, QUEUE_STATE = "table", "__millrace_queues"
 COMPACTION = {"cleanup.policy": "compact", "segment.ms": "2000", "delete.retention.ms": "2000",
               "min.cleanable.dirty.ratio": "0.01"}
 QUEUE_SETTINGS = {"share.auto.offset.reset": "earliest", "share.delivery.count.limit": "3",
@@ -52,6 +59,7 @@ class ClientPlan:
     kinds: tuple[str, ...] = KINDS
     topic_settings: dict[str, str] = field(default_factory=dict)
     repeats_deletions: bool = True  # of a topic, while the first may still take effect
+    has_logins: bool = False  # the nodes need LOGIN_SETTINGS, and a listener on LOGIN_PORT
 
 
 class Clients:
@@ -60,22 +68,27 @@ class Clients:
             raise ValueError(f"there are no clients of the kinds {sorted(unknown)}")
         # Bursts draw from this later, and must not change what the caller draws.
         self._shared, self._plan = Shared(random.Random(rng.getrandbits(64)), brokers), plan
+        self._shared.varies_batches = True
         self._settings: dict[str, dict[str, str]] = {}
         self._directory = Directory(self._shared)
         self._writers: list[Client] = []
         self._consumers: list[Client] = []
         self._bursts: list[Client] = []
-        self._copiers: list[Client] = []
+        self._copiers: list[GroupCopier] = []
         self._workers: list[Client] = []
         self._transactions: list[Transaction] = []
         self._groups: list[Group] = []
         self._queue = Queue("workers")
-        self._changes = Changes()
+        self._changes, self._rights = Changes(), Rights()
+        self._copying = Group(GROUP_NAME, is_classic=self._shared.rng.random() < 0.5)
+        self._tables: list[Table] = []
+        self._started_at = 0.0
         self._writers.append(Admin(self._shared, self._changes, plan.replicas,
                                    plan.repeats_deletions))
         self._add_plain_clients()
         if {"transactions", "classic_group", "consumer_group", "queue"} & set(plan.kinds):
             self._add_job_clients()
+        self._add_onlookers()
         self.topics = list(self._shared.topics)
         self.writes = self._shared.writes  # of the topics `idempotent` and `acks1`
         self.lost_acks1: list[Write] = []
@@ -84,7 +97,7 @@ class Clients:
         self._settings[name] = {"min.insync.replicas": str(self._plan.min_isr),
                                 **self._plan.topic_settings, **settings}
         self._shared.topics[name] = [
-            Partition(name, index, settings is COMPACTION, name in (COPIES, COMPACTED_COPIES))
+            Partition(name, index, "cleanup.policy" in settings, name in (COPIES, COMPACTED_COPIES))
             for index in range(count)]
         return self._shared.topics[name]
 
@@ -92,14 +105,34 @@ class Clients:
         shared, plan = self._shared, self._plan
         plain = self._add_topic("idempotent", plan.partitions, {})
         self._writers += [IdempotentWriter(shared, p, 0.2, is_timed=True) for p in plain]
-        self._consumers += [EndWatcher(shared, broker, plain) for broker in sorted(shared.brokers)]
         if "acks1" in plan.kinds:
             self._writers += [Acks1Writer(shared, p)
                               for p in self._add_topic("acks1", plan.partitions, {})]
         if "compacted" in plan.kinds:
             self._writers += [KeyWriter(shared, p, 0.3)
                               for p in self._add_topic("compacted", 2, COMPACTION)]
-        self._consumers += [Tail(shared, p) for topic in shared.topics.values() for p in topic]
+            p, = self._add_topic(TABLE, 1, COMPACTION | {
+                "delete.retention.ms": str(TOMBSTONES_S * 1000)})
+            self._tables.append(table := Table(p, TOMBSTONES_S))
+            self._writers.append(TableWriter(shared, table))
+            self._consumers.append(TableReader(shared, table))
+
+    def _add_onlookers(self) -> None:
+        """Each broker gets its own, so that one that hangs holds up no other."""
+        shared = self._shared
+
+        def topics(*names: str) -> list[list[Partition]]:
+            return [shared.topics[name] for name in names if name in shared.topics]
+
+        tailed = sum(topics("idempotent", "acks1", "compacted", COPIES, COMPACTED_COPIES), [])
+        for broker in sorted(shared.brokers):
+            self._consumers += [
+                Tail(shared, *tailed, broker=broker),
+                Watcher(shared, broker, shared.topics["idempotent"], topics("idempotent", "acks1"),
+                        topics(COPIES, COMPACTED_COPIES))]
+        if self._plan.has_logins:
+            self._writers.append(Warden(shared, self._rights))
+            self._consumers += [Guest(shared, self._rights, n) for n in sorted(shared.brokers)]
 
     def _add_job_clients(self) -> None:
         shared, kinds = self._shared, self._plan.kinds
@@ -107,7 +140,7 @@ class Clients:
         self._writers += [IdempotentWriter(shared, p, 0.6) for p in jobs]
         for kind, member in ("classic_group", ClassicMember), ("consumer_group", ConsumerMember):
             if kind in kinds:
-                self._groups.append(group := Group(kind))
+                self._groups.append(group := Group(kind, is_classic=member is ClassicMember))
                 self._consumers += [member(shared, group, number, jobs) for number in (1, 2)]
         if "queue" in kinds:
             self._add_topic(LETTERS, 1, {"errors.deadletterqueue.group.enable": "true"})
@@ -116,12 +149,11 @@ class Clients:
             targets = [self._add_topic(COPIES, 2, {})]
             if "compacted" in kinds:
                 targets.append(self._add_topic(COMPACTED_COPIES, 1, COMPACTION))
-            self._copiers += [Copier(shared, f"copier {number}", self._transactions,
-                                     jobs[number::2], targets) for number in (0, 1)]
+            self._copiers += [GroupCopier(shared, number, self._transactions, self._copying, jobs,
+                                          targets) for number in (0, 1)]
             partitions = [p for topic in targets for p in topic]
             self._writers.append(Deserter(shared, self._transactions, partitions))
-            self._consumers += [Tail(shared, p) for p in partitions]
-        self._consumers += self._copiers + self._workers
+        self._consumers += [*self._copiers, *(c.heart for c in self._copiers), *self._workers]
 
     def create(self) -> None:
         """Creates the topics. Raises RuntimeError if the cluster does not let it."""
@@ -133,6 +165,7 @@ class Clients:
             raise RuntimeError(f"the topics could not be created: {self._shared.findings}")
 
     def start(self) -> None:
+        self._started_at = time.monotonic()
         _start(self._writers + self._consumers)
 
     def tell_writes(self, listener: Callable[[Write, bytes], None]) -> None:
@@ -149,10 +182,12 @@ class Clients:
         for writer in writers:
             writer.thread.join()
 
-    def finish(self, may_be_outdated: Callable[[int, float, float], bool] = lambda *_: False
+    def finish(self, may_be_outdated: Callable[[int, float, float], bool] = lambda *_: False,
+               rights_lag_s: Callable[[float], float] = lambda _: checks.RIGHTS_LAG_S
                ) -> list[Finding]:
-        """Lets the clients end their work, reads everything back, and checks it. The argument gets
-        a broker, a time, and for how long the end that it told then had been outdated."""
+        """Lets the clients end their work, reads everything back, and checks it. `may_be_outdated`
+        gets a broker, a time, and for how long the end that it told then had been outdated.
+        `rights_lag_s` is that of checks.of_rights()."""
         shared = self._shared
         shared.is_ending = True
         self._await(self._writers + self._bursts)
@@ -162,27 +197,37 @@ class Clients:
                    *(FinalReader(shared, p) for topic in shared.topics.values() for p in topic)]
         _start(readers)
         self._await(readers)
+        if self._plan.has_logins:
+            guests = [FinalGuest(shared, self._rights, view.broker) for view in self._changes.views]
+            _start(guests)
+            self._await(guests)
         self._directory.is_halted = True
         shared.doubt.set()
         self._directory.thread.join()
-        for p in (p for topic in shared.topics.values() for p in topic):
-            p.ends = [end for end in p.ends if end.offset >= end.known_offset
-                      or not may_be_outdated(end.broker, end.asked_at, p.outdated_for_s(end))]
-        return _shortened([*self._check(), *shared.findings])
+        return _shortened([*self._check(may_be_outdated),
+                           *checks.of_rights(self._rights, rights_lag_s), *shared.findings])
 
-    def steps(self) -> dict[str, list[float]]:
+    def works(self) -> list[Work]:
         """Returns when each copier, and each partition of the groups and the queue, got on."""
-        steps = {copier.name: [t.ended_at for t in self._transactions
-                               if t.name.endswith(f" of {copier.name}")]
-                 for copier in self._copiers}
-        for p in self._shared.topics.get(JOBS, []):
-            ends: dict[str, Sequence[Commit | Verdict]] = {g.name: g.commits for g in self._groups}
-            if self._workers:
-                ends[self._queue.name] = self._queue.verdicts
-            for name, all_ends in ends.items():
-                steps[f"{name} on {p.index}"] = [end.ended_at for end in all_ends if
-                                                 (end.partition, end.outcome) == (p.index, "done")]
-        return steps
+        rests = self._shared.rests
+        works = [Work(copier.name, (JOBS, COPIES, COMPACTED_COPIES),
+                      [t.ended_at for t in self._transactions
+                       if t.ended_at and t.name.endswith(f" of {copier.name}")],
+                      rests.get(copier.team, [])) for copier in self._copiers]
+        ends: dict[str, Sequence[Commit | Verdict]] = {g.name: g.commits for g in self._groups}
+        if self._workers:
+            ends[self._queue.name] = self._queue.verdicts
+        for name, all_ends in ends.items():
+            topics = (JOBS, LETTERS, QUEUE_STATE) if name == self._queue.name else (JOBS,)
+            works += [Work(f"{name} on {p.index}", topics,
+                           [end.ended_at for end in all_ends
+                            if (end.partition, end.outcome) == (p.index, "done")],
+                           rests.get(name, [])) for p in self._shared.topics[JOBS]]
+        return [work._replace(steps=[self._started_at, *work.steps]) for work in works]
+
+    def reads(self) -> dict[tuple[str, int], list[float]]:
+        """Returns when the leader of each partition of `idempotent` gave records to a reader."""
+        return {(p.topic, p.index): p.read_at for p in self._shared.topics["idempotent"]}
 
     def summary(self) -> dict[str, int]:
         return dict(sorted(self._shared.counts.items()))
@@ -202,7 +247,7 @@ class Clients:
     def _logs(self, topic: str) -> list[list[Record]]:
         return [p.log or [] for p in self._shared.topics.get(topic, [])]
 
-    def _check(self) -> Iterator[Finding]:
+    def _check(self, may_be_outdated: Callable[[int, float, float], bool]) -> Iterator[Finding]:
         """A partition that could not be read is left out. Its reader has reported that."""
         partitions = [p for topic in self._shared.topics.values() for p in topic]
         visible = {record.value for p in partitions if p.is_transactional
@@ -211,7 +256,12 @@ class Clients:
         for p in partitions:
             if p.topic == LETTERS:  # the brokers write these, and may repeat one
                 continue
+            is_excused = functools.partial(_is_excused, may_be_outdated, p)
+            p.ends = [end for end in p.ends
+                      if end.offset >= end.known_offset or not is_excused(end)]
+            yield from checks.stable_ends(p, self._transactions)
             if p.log is not None:
+                yield from checks.of_searches(p, p.log, is_excused)
                 promised = p.promised + checks.committed_records(self._transactions, p, visible)
                 yield from checks.of_partition(p, p.log, promised)
                 self.lost_acks1 += checks.lost_with_acks1(p, p.log)
@@ -221,6 +271,9 @@ class Clients:
         yield from checks.of_transactions(self._transactions, visible)
         for group in self._groups:
             yield from checks.of_group(group)
+        yield from checks.one_owner(self._copying)
+        for table in self._tables:
+            yield from checks.of_table(table)
         yield from checks.finished_for_good(self._queue)
         is_read = all(p.log is not None for p in partitions)
         if self._copiers:
@@ -230,6 +283,11 @@ class Clients:
             letters, = self._logs(LETTERS)
             self._shared.counts["dead letters"] = len(letters)
             yield from checks.none_dropped(self._queue, self._logs(JOBS), letters)
+
+
+def _is_excused(may_be_outdated: Callable[[int, float, float], bool], p: Partition,
+                end: End) -> bool:
+    return may_be_outdated(end.broker, end.asked_at, p.outdated_for_s(end))
 
 
 def _start(clients: Sequence[Client]) -> None:

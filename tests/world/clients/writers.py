@@ -68,7 +68,7 @@ class Writer(Client):
             write = Write(p.topic, p.index, acks, broker, sent_at, time.monotonic(), offset)
             if acks == ALL:
                 p.promised += records
-                p.note_committed(records[-1].offset + 1)
+                p.note_acknowledged(broker, sent_at, records[-1].offset + 1)
             else:
                 p.unpromised += [(write, record) for record in records]
             if self.is_timed:
@@ -109,7 +109,7 @@ class Acks1Writer(Writer):
     def _write(self, acks: int) -> bool:
         contents = [self.next_content()]
         self.p.note_sent(contents)
-        waiting = [(contents, batches.build(contents))]
+        waiting = [(contents, batches.build(contents, rng=self.batch_rng()))]
         self.try_batches(waiting, acks)
         return not waiting
 
@@ -136,7 +136,7 @@ class IdempotentWriter(Writer):
                 broker, answer = self.call_any(INIT_PRODUCER_ID, NULL + pack(">iqh", 0, -1, -1), 1)
                 error, self.producer = producer_result(answer)
                 self.expect(INIT_PRODUCER_ID, broker, error,
-                            errors.NO_COORDINATOR | errors.COORDINATOR_BUSY)
+                            errors.ask_again(INIT_PRODUCER_ID.name))
             except Lost:
                 pass
             if self.producer.id < 0:
@@ -145,7 +145,8 @@ class IdempotentWriter(Writer):
     def batch(self, count: int, is_large: bool = False) -> tuple[list[Content], bytes]:
         contents = [self.next_content() for _ in range(count)]
         self.p.note_sent(contents)
-        data = batches.build(contents, self.producer, self.sequence, is_large=is_large)
+        data = batches.build(contents, self.producer, self.sequence, is_large=is_large,
+                             rng=self.batch_rng())
         self.sequence += count
         return contents, data
 

@@ -76,9 +76,9 @@ def test_transactions_groups_and_queues_go_on_beside_a_bad_link(request, kind, v
     play.run()
     assert not play.story.findings
     harm, = play.story.harms
-    gaps = {name: max(b - a for a, b in itertools.pairwise(sorted(
-        [harm.began_at, harm.ended_at, *(at for at in steps if harm.overlaps(at, at))])))
-        for name, steps in play.clients.steps().items()}
+    gaps = {work.name: max(b - a for a, b in itertools.pairwise(sorted(
+        [harm.began_at, harm.ended_at, *(at for at in work.steps if harm.overlaps(at, at))])))
+        for work in play.clients.works()}
     assert len(gaps) == 11 and max(gaps.values()) <= RECOVERY_S, gaps
 
 
