@@ -7,7 +7,8 @@ import judge
 from clients import Work, Write
 from clients.checks import RIGHTS_LAG_S
 from clients.findings import Finding
-from plan import Plan
+from clients.history import Change
+from plan import MILD, Plan
 from story import Partition, Story
 
 
@@ -66,10 +67,12 @@ def read_stalls(plan: Plan, story: Story, writes: list[Write],
                                   f"it had new ones; the limit is {limit_s:.0f} s")
 
 
-def rights_lag_s(plan: Plan, story: Story, changed_at: float) -> float:
-    """How long after its acknowledgement a broker may still go by older users and ACLs. Without a
-    harm, every broker has the change by then."""
-    since = changed_at - judge.RECOVERY_S - plan.later_s
-    if any(harm.kind != "clock" and harm.overlaps(since, changed_at) for harm in story.harms):
-        return RIGHTS_LAG_S + judge.KAFKAS_LEASE_S * plan.has_kafkas_times
-    return 0
+def rights_lag_s(plan: Plan, story: Story, change: Change, broker: int) -> float:
+    """How long after its acknowledgement a broker may still go by older users and ACLs. One that
+    was awaited has the change by then, unless a harm has kept the question from it."""
+    since = change.acked_at - judge.RECOVERY_S
+    is_harmed = any(harm.kind not in MILD and harm.overlaps(since, change.acked_at)
+                    and {broker, change.acked_by} & set(harm.nodes()) for harm in story.harms)
+    if broker in change.awaited and not is_harmed:
+        return 0
+    return RIGHTS_LAG_S + judge.KAFKAS_LEASE_S * plan.has_kafkas_times

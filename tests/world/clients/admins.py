@@ -105,7 +105,7 @@ class MetadataReader(Client):
     def work(self) -> None:
         while True:
             try:
-                brokers, _ = _names(self.call_any(METADATA, array([]))[1])
+                brokers, _ = metadata_names(self.call_any(METADATA, array([]))[1])
                 self.changes.views = [self._view(broker) for broker in brokers]
                 if brokers and not any(checks.changes_last(self.changes)):
                     return
@@ -114,7 +114,7 @@ class MetadataReader(Client):
             self.back_off()
 
     def _view(self, broker: int) -> MetadataView:
-        _, topics = _names(self.call(broker, METADATA, pack(">i", -1)))
+        _, topics = metadata_names(self.call(broker, METADATA, pack(">i", -1)))
         answer = self.call(broker, DESCRIBE_CONFIGS,
                            array([RESOURCE + array([string(SETTING)])]) + b"\0")
         _first_error(answer), answer.string(), answer.take(">b"), answer.string()
@@ -129,7 +129,7 @@ class MetadataReader(Client):
         return MetadataView(broker, value, quotas, topics)
 
 
-def _names(answer: Reader) -> tuple[list[int], list[str]]:
+def metadata_names(answer: Reader) -> tuple[list[int], list[str]]:
     """Returns the brokers and the topics of a Metadata answer."""
     brokers, topics = [], []
     for _ in answer.structures():

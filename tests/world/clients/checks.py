@@ -4,8 +4,8 @@ from collections.abc import Callable, Iterator
 from itertools import zip_longest
 
 from .findings import Finding
-from .history import (NO_OFFSET, Changes, Commit, End, Group, Partition, Queue, Record, Rights,
-                      Table, Transaction, Write, copy_key)
+from .history import (NO_OFFSET, Change, Changes, Commit, End, Group, Partition, Queue, Record,
+                      Rights, Table, Transaction, Write, copy_key)
 
 RIGHTS_LAG_S = 11.0  # "When access ends" in docs/security.md
 
@@ -238,20 +238,25 @@ def none_dropped(queue: Queue, jobs: list[list[Record]], letters: list[Record]) 
                               "has no dead letter")
 
 
-def of_rights(rights: Rights, lag_s: Callable[[float], float]) -> Findings:
-    """`lag_s` tells how long a change that was acknowledged at some time may take to count."""
+def of_rights(rights: Rights, lag_s: Callable[[Change, int], float]) -> Findings:
+    """`lag_s` tells how long after its acknowledgement a broker may still lack a change."""
+    def counts(change: Change, broker: int, at: float) -> bool:
+        return at > change.acked_at and at > change.acked_at + lag_s(change, broker)
+
     for login, broker, access, sent_at, answered_at in rights.attempts:
         uses = [("password", login.password, access != "no login")]
         if access in ("served", "denied"):
             uses.append(("ACL", login.acl, access == "served"))
         for what, right, has_worked in uses:
-            where = f"at {sent_at:.3f}, broker {broker} gave {login} the result \"{access}\""
-            if has_worked and (answered_at < right.asked_at or sent_at > right.taken_at
-                               and sent_at > right.taken_at + lag_s(right.taken_at)):
-                yield Finding("trespass", f"{where}, and its {what} is {right}")
-            elif (not has_worked and right.given_at < sent_at and answered_at < right.doubted_at
-                  and sent_at > right.given_at + lag_s(right.given_at)):
-                yield Finding("locked-out", f"{where}, and its {what} is {right}")
+            if has_worked:
+                is_wrong = answered_at < right.given.sent_at or counts(right.taken, broker, sent_at)
+            else:
+                is_wrong = (answered_at < right.taken.sent_at
+                            and counts(right.given, broker, sent_at))
+            if is_wrong:
+                yield Finding("trespass" if has_worked else "locked-out",
+                              f"at {sent_at:.3f}, broker {broker} gave {login} the result "
+                              f"\"{access}\", and its {what} is {right}")
 
 
 def changes_last(changes: Changes) -> Findings:

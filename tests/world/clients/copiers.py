@@ -17,13 +17,16 @@ class Seat(NamedTuple):
     partitions: list[Partition]
 
 
+NO_SEAT = Seat("", -1, [])
+
+
 class Heart(Member):
     """Keeps a copier in its group. It has its own thread, so the group can rebalance at any moment
     of a transaction."""
 
     def __init__(self, shared: Shared, group: Group, number: int, jobs: list[Partition]) -> None:
         super().__init__(shared, group, number, jobs)
-        self.seats: list[Seat] = []
+        self.seat = NO_SEAT
         self.is_needed = True
 
     def work(self) -> None:
@@ -31,7 +34,7 @@ class Heart(Member):
             self.keep_membership()
             if self.takes_chance(0.01):
                 self.dawdle(SESSION_MS / 1000 * self.rng.uniform(0.8, 1.6))
-            elif self.takes_chance(0.04):
+            elif self.takes_chance(0.06):
                 self.positions = {}
                 self.leave()
                 self.dawdle(self.rng.uniform(0, 1))
@@ -42,7 +45,7 @@ class Heart(Member):
     def take(self, assigned: list[int]) -> None:
         now, partitions = time.monotonic(), [self.jobs[index] for index in assigned]
         self.group.grants += [Grant(self.member_id, self.epoch, index, now) for index in assigned]
-        self.seats.append(Seat(self.member_id, self.epoch, partitions))
+        self.seat = Seat(self.member_id, self.epoch, partitions)
         self.positions = dict.fromkeys(partitions, 0)
 
     def commit(self) -> None:
@@ -63,7 +66,7 @@ class GroupCopier(Copier):
         super().__init__(shared, f"copier {number}", transactions, jobs, targets)
         self.heart = (ClassicHeart if group.is_classic else ConsumerHeart)(shared, group, number,
                                                                            jobs)
-        self.seat = Seat("", -1, [])
+        self.seat = NO_SEAT
 
     def work(self) -> None:
         try:
@@ -72,16 +75,14 @@ class GroupCopier(Copier):
             self.heart.is_needed = False
 
     def own_jobs(self) -> list[Partition]:
-        """The seat is taken before the offsets are looked up, and holds for one transaction."""
-        if not self.heart.positions:
-            return []
-        self.seat = self.heart.seats[-1]
+        """The seat is taken before the offsets are looked up, and holds for one transaction. Often
+        the copier goes on with the last one, as a program that has not polled since."""
+        if not (self.seat.partitions and self.takes_chance(0.5)):
+            self.seat = self.heart.seat if self.heart.positions else NO_SEAT
         return self.seat.partitions
 
     def send_offsets(self, positions: dict[Partition, int]) -> bool:
         member_id, epoch, _ = self.seat
-        if len(self.heart.seats) > 1 and self.takes_chance(0.12):
-            member_id, epoch, _ = self.heart.seats[-2]  # as a program that keeps old metadata
         sent_at = time.monotonic()
         is_done = self.commit_offsets(positions, member_id, epoch, NOT_THE_OWNER)
         self.heart.group.commits += [

@@ -209,13 +209,19 @@ class Changes:
     views: list[MetadataView] = field(default_factory=list)  # what was read back at the end
 
 
+class Change(NamedTuple):
+    """A change of users or ACLs. The default is one that nobody has asked for."""
+    sent_at: float = math.inf  # the first time
+    acked_at: float = math.inf
+    acked_by: int = -1
+    awaited: tuple[int, ...] = ()  # that broker had to wait until these had the change
+
+
 @dataclass
 class Right:
     """A password or an ACL. It is given once, and taken away at most once."""
-    asked_at: float = math.inf
-    given_at: float = math.inf  # when that was acknowledged
-    doubted_at: float = math.inf  # when the request to take it away was first sent
-    taken_at: float = math.inf
+    given: Change = Change()
+    taken: Change = Change()
 
 
 class Login(NamedTuple):
@@ -229,9 +235,9 @@ class Login(NamedTuple):
 
     def outcomes(self) -> tuple[Access, ...]:
         """Returns what it gets when all changes have reached the broker."""
-        if self.password.taken_at < math.inf:
+        if self.password.taken.acked_at < math.inf:
             return ("no login",)
-        return ("denied",) if self.acl.taken_at < math.inf else ("served", "logged in")
+        return ("denied",) if self.acl.taken.acked_at < math.inf else ("served", "logged in")
 
 
 class Attempt(NamedTuple):

@@ -8,9 +8,9 @@ from collections.abc import Callable
 from struct import pack
 
 from . import errors
-from .admins import NO_CONTROLLER
+from .admins import METADATA, NO_CONTROLLER, metadata_names
 from .client import REQUEST_S, Client, Shared
-from .history import Access, Attempt, Login, Right, Rights
+from .history import Access, Attempt, Change, Login, Right, Rights
 from .readers import FETCH, fetch_body, fetch_result
 from .sessions import Session, Want
 from .wire import (Api, Connection, Lost, Reader, array, blob, compact_array, compact_blob,
@@ -30,6 +30,7 @@ LOGIN_SETTINGS = {
 }
 TOPIC = "idempotent"
 SHA_256, ITERATIONS, SALT = 1, 4096, b"the salt of all users"
+BARRIER_S = 2.0  # a broker waits no longer for the others to have a change
 RECENT = 8  # so many logins are tried; the oldest has ended longer ago than any broker may lag
 
 
@@ -94,23 +95,45 @@ class Warden(Client):
     def _change(self, api: Api, body: bytes, parse: Callable[[Reader], int], given: Right,
                 taken: Right) -> bool:
         """Repeats the request until it is acknowledged. Returns whether the first one was."""
-        given.asked_at = taken.doubted_at = time.monotonic()
+        given.given = taken.taken = Change(time.monotonic())
         is_first = True
-        while True:
-            try:
-                broker, answer = self.call_any(api, body)
-                error = parse(answer)
-                if not error or error == errors.RESOURCE_NOT_FOUND and not is_first:
-                    break
-                self.expect(api, broker, error, NO_CONTROLLER)
-            except Lost:
-                pass
+        while not (change := self._try(api, body, parse, is_first)):
             is_first = False
             self.back_off()
-        given.given_at = taken.taken_at = time.monotonic()
+        given.given = taken.taken = change._replace(sent_at=given.given.sent_at)
         self.failures = 0
         self.count("changes of rights")
         return is_first
+
+    def _try(self, api: Api, body: bytes, parse: Callable[[Reader], int],
+             is_first: bool) -> Change | None:
+        broker, before = self._some_broker()
+        sent_at = time.monotonic()
+        try:
+            error = parse(self.call(broker, api, body))
+        except Lost:
+            return None
+        acked_at = time.monotonic()
+        if error == errors.RESOURCE_NOT_FOUND and not is_first:
+            return Change(sent_at, acked_at, broker)
+        self.expect(api, broker, error, NO_CONTROLLER)
+        if error:
+            return None
+        has_waited = is_first and acked_at - sent_at < BARRIER_S
+        after = self._listed(broker) if has_waited else []
+        return Change(sent_at, acked_at, broker, tuple(n for n in before if n in after))
+
+    def _some_broker(self) -> tuple[int, list[int]]:
+        """Returns one that answers, and those that it counts as alive."""
+        while not (listed := self._listed(broker := self.rng.choice(self.shared.answering()))):
+            self.back_off()
+        return broker, listed
+
+    def _listed(self, broker: int) -> list[int]:
+        try:
+            return metadata_names(self.call(broker, METADATA, array([]), timeout_s=1))[0]
+        except Lost:
+            return []
 
 
 class Guest(Client):

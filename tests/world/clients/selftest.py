@@ -12,9 +12,10 @@ import progress  # noqa: E402
 from clients import ClientPlan, Work, batches, checks, errors  # noqa: E402
 from clients.client import Client, Shared  # noqa: E402
 from clients.groups import JOIN_GROUP, SYNC_GROUP  # noqa: E402
-from clients.history import (NO_OFFSET, Attempt, Changes, Commit, Delivery, End,  # noqa: E402
-                             Grant, Group, Login, Lookup, MetadataView, Partition, Queue, Read,
-                             Record, Right, Rights, Search, Table, Transaction, Verdict, Write)
+from clients.history import (NO_OFFSET, Attempt, Change, Changes, Commit,  # noqa: E402
+                             Delivery, End, Grant, Group, Login, Lookup, MetadataView, Partition,
+                             Queue, Read, Record, Right, Rights, Search, Table, Transaction,
+                             Verdict, Write)
 from clients.sessions import Session, Want  # noqa: E402
 from clients.transactions import Fenced, Transactor  # noqa: E402
 from plan import draw_usual  # noqa: E402
@@ -292,10 +293,10 @@ class Logins(unittest.TestCase):
     @staticmethod
     def judge(changed, access, sent_at):
         """The changed right is given at 10, and taken away at 30. Brokers may lag by 5 s."""
-        login = Login("u", "secret", Right(0, 0), Right(0, 0))
-        login = login._replace(**{changed: Right(9, 10, 29, 30)})
+        login = Login("u", "secret", Right(Change(0, 0)), Right(Change(0, 0)))
+        login = login._replace(**{changed: Right(Change(9, 10), Change(29, 30))})
         attempt = Attempt(login, 1, access, sent_at, sent_at + 0.5)
-        return rules(checks.of_rights(Rights([login], [attempt]), lambda _: 5))
+        return rules(checks.of_rights(Rights([login], [attempt]), lambda *_: 5))
 
     def test_access_begins_and_ends(self):
         for changed, refusal in ("password", "no login"), ("acl", "denied"):
@@ -338,8 +339,11 @@ class Progress(unittest.TestCase):
         self.assertEqual(judge(21, 27, 1), {"stall"})
 
     def test_rights_may_lag_only_beside_a_harm(self):
-        self.assertEqual([progress.rights_lag_s(self.PLAN, self.story(1), at)
-                          for at in (19, 21, 69, 71)], [0, 11, 11, 0])
+        def lag_s(at, acked_by, broker):
+            change = Change(at, at, acked_by, awaited=(1, 2, 3))
+            return progress.rights_lag_s(self.PLAN, self.story(1), change, broker)
+        self.assertEqual({lag_s(19, 1, 1), lag_s(21, 2, 3), lag_s(71, 2, 1)}, {0})
+        self.assertEqual({lag_s(21, 1, 2), lag_s(69, 2, 1), lag_s(19, 2, 4)}, {11})
 
 
 class Batches(unittest.TestCase):

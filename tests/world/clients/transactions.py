@@ -206,6 +206,8 @@ class Copier(Transactor):
     def _transact(self, keys: dict[Partition, list[str]], positions: dict[Partition, int]) -> None:
         self.begin()
         self.write(keys)
+        if self.takes_chance(0.3):  # so that others meet an open transaction
+            self.pause(self.rng.uniform(0, 0.5))
         if not self.send_offsets(positions):
             self.end(commits=False)
             return

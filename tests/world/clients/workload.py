@@ -13,7 +13,7 @@ from .client import Client, Shared
 from .copiers import GroupCopier
 from .findings import Finding
 from .groups import HEARTBEAT_MS, SESSION_MS, ClassicMember, ConsumerMember
-from .history import (Changes, Commit, End, Group, Partition, Queue, Record, Rights, Table,
+from .history import (Change, Changes, Commit, End, Group, Partition, Queue, Record, Rights, Table,
                       Transaction, Verdict, Work, Write)
 from .logins import FinalGuest, Guest, Warden
 from .queues import LOCK_MS, Worker
@@ -183,7 +183,7 @@ class Clients:
             writer.thread.join()
 
     def finish(self, may_be_outdated: Callable[[int, float, float], bool] = lambda *_: False,
-               rights_lag_s: Callable[[float], float] = lambda _: checks.RIGHTS_LAG_S
+               rights_lag_s: Callable[[Change, int], float] = lambda *_: checks.RIGHTS_LAG_S
                ) -> list[Finding]:
         """Lets the clients end their work, reads everything back, and checks it. `may_be_outdated`
         gets a broker, a time, and for how long the end that it told then had been outdated.
