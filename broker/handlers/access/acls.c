@@ -2,6 +2,7 @@
  * that nobody believes that ACLs are checked. */
 #include "broker/core/access/acl/acl_filter.h"
 #include "broker/core/requests/access.h"
+#include "broker/core/requests/catch_up.h"
 #include "broker/core/requests/request.h"
 #include "broker/core/requests/submissions.h"
 #include "broker/node.h"
@@ -227,6 +228,8 @@ HANDLER(delete_acls)
     thread_assert(&NET);
     struct slice reason = SLICE_NULL;
     enum error_code err = check_client(req, &reason);
+    if (err == ERR_NONE && request_catch_up(req)) /* the filters must meet the newest ACLs */
+        return;
     struct deletion d = {.out = out};
     d.acls = req->image != NULL ? image_acls(req->image, &d.acls_count) : NULL;
     int64_t gone_max = MIN((int64_t)d.acls_count * in->filters_count, ACLS_MAX);

@@ -3,6 +3,7 @@
 #include "broker/core/access/principal.h"
 #include "broker/core/access/users/delegation.h"
 #include "broker/core/requests/access.h"
+#include "broker/core/requests/catch_up.h"
 #include "broker/core/requests/login.h"
 #include "broker/core/requests/scans.h"
 #include "broker/core/requests/submissions.h"
@@ -210,6 +211,8 @@ static void expire_after(struct request *req, struct slice hmac, int64_t period_
     thread_assert(&NET);
     const struct image_token *token;
     enum error_code err = find_renewable(req, hmac, period_ms, &token);
+    if (err == ERR_DELEGATION_TOKEN_NOT_FOUND && request_catch_up(req))
+        return;
     if (err != ERR_NONE) {
         expiry_set(req, &answer, err, SLICE_NULL);
         request_reply(req);

@@ -3,6 +3,7 @@
 #include "broker/core/access/principal.h"
 #include "broker/core/access/users/user_changes.h"
 #include "broker/core/requests/access.h"
+#include "broker/core/requests/catch_up.h"
 #include "broker/core/requests/login.h"
 #include "broker/core/requests/named.h"
 #include "broker/core/requests/request.h"
@@ -112,9 +113,12 @@ static void changed(struct request *req, void *arg, enum error_code err, struct 
 HANDLER(alter_user_scram_credentials)
 {
     thread_assert(&NET);
+    enum error_code refused = access_check(req, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_ALTER);
+    /* A deleted user loses its tokens, also the newest ones. */
+    if (refused == ERR_NONE && in->deletions_count > 0 && request_catch_up(req))
+        return;
     int32_t count;
     struct user_change *changes = user_changes_read(in, &req->arena, &count);
-    enum error_code refused = access_check(req, ACL_CLUSTER, ACL_CLUSTER_NAME, ACL_ALTER);
     int64_t timeout_ms = config_number(&req->node->config, CONFIG_REQUEST_TIMEOUT_MS);
     struct submissions *all = submissions_new(req, timeout_ms, request_reply);
     uint8_t secret[SCRAM_SECRET_SIZE];
