@@ -216,7 +216,8 @@ class Client:
             broker = self._coordinator(key)
             error, result = parse(self.call(broker, api, body, wait_s=wait_s))
         except Lost:
-            self.coordinators.pop(key, None)
+            lost = self.coordinators.get(key)  # as real clients, it then doubts all its roles
+            self.coordinators = {k: n for k, n in self.coordinators.items() if n != lost}
         else:
             if not error or error in allowed:
                 self.expect(api, broker, error, allowed)
