@@ -1,6 +1,7 @@
 """The rules of progress for all clients but writers. They are pure functions of the story."""
 import bisect
 import itertools
+import statistics
 from collections.abc import Iterable, Iterator
 
 import judge
@@ -10,6 +11,8 @@ from clients.findings import Finding
 from clients.history import Change
 from plan import MILD, Plan
 from story import Partition, Story
+
+WRITE_S_MAX = 0.25  # a transaction needs about eight syncs in a row, and has 3 s
 
 
 def _owed(plan: Plan, story: Story, partitions: list[Partition], last: float,
@@ -32,7 +35,16 @@ def _covered_s(spans: Iterable[tuple[float, float]], start: float, end: float) -
     return covered_s
 
 
-def work_stalls(plan: Plan, story: Story, works: list[Work], until: float) -> Iterator[Finding]:
+def _is_overloaded(story: Story, writes: list[Write], start: float, end: float) -> bool:
+    """Whether a slow disk made writes too slow for the clients' short transactions and locks."""
+    if not any(harm.kind == "slow" and harm.overlaps(start, end) for harm in story.harms):
+        return False
+    times = [w.acked_at - w.sent_at for w in writes if w.acks != 1 and start < w.acked_at < end]
+    return not times or statistics.fmean(times) > WRITE_S_MAX
+
+
+def work_stalls(plan: Plan, story: Story, writes: list[Write], works: list[Work],
+                until: float) -> Iterator[Finding]:
     """Groups, queues and copiers get on while their topics take writes. The time in which one of
     their own clients dawdles does not count."""
     limit_s = judge.RECOVERY_S + plan.later_s
@@ -43,7 +55,8 @@ def work_stalls(plan: Plan, story: Story, works: list[Work], until: float) -> It
             if following - last <= limit_s:
                 continue
             for start, end in _owed(plan, story, partitions, last, following):
-                if (waited_s := end - start - _covered_s(work.rests, start, end)) > limit_s:
+                waited_s = end - start - _covered_s(work.rests, start, end)
+                if waited_s > limit_s and not _is_overloaded(story, writes, start, end):
                     yield Finding("stall", f"from {story.clock(start)}, {work.name} did not get on "
                                   f"for {waited_s:.1f} s, though enough nodes were well; the "
                                   f"limit is {limit_s:.0f} s")

@@ -7,6 +7,8 @@ import time
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
 
+from .wire import Address
+
 Content = tuple[str, str | None]  # a key, and a value or a tombstone
 Outcome = Literal["done", "refused", "unknown"]
 Access = Literal["no login", "denied", "logged in", "served"]  # only a replica can serve
@@ -81,7 +83,7 @@ class Partition:
     ends_known_at: dict[int, float] = field(default_factory=dict)  # each value of committed_end
     stable_end: int = 0  # the same for the last stable offset
     stable_known_at: dict[int, float] = field(default_factory=dict)
-    acknowledged_by: dict[int, Acknowledgement] = field(default_factory=dict)  # each broker's last
+    acknowledged_by: dict[Address, Acknowledgement] = field(default_factory=dict)  # the last one
     searches: list[Search] = field(default_factory=list)
     times: dict[int, int] = field(default_factory=dict)  # of each offset that was read, in ms
     read_at: list[float] = field(default_factory=list)  # when its leader gave a Tail records
@@ -98,7 +100,7 @@ class Partition:
         self.committed_end = max(self.committed_end, end_offset)
         self.ends_known_at.setdefault(self.committed_end, time.monotonic())
 
-    def note_acknowledged(self, broker: int, sent_at: float, end_offset: int) -> None:
+    def note_acknowledged(self, broker: Address, sent_at: float, end_offset: int) -> None:
         self.acknowledged_by[broker] = Acknowledgement(sent_at, end_offset)
         self.note_committed(end_offset)
 

@@ -68,7 +68,8 @@ def _exchange(client: Client, broker: int, session: Session, wants: dict[Partiti
     shared, api = client.shared, FETCH[session.by_id]
     is_repeat = session.epoch > 1 and client.takes_chance(0.01)
     session.epoch -= is_repeat
-    body, news = fetch_body(shared, session, wants, wait_s, is_committed), session.news(broker)
+    body = fetch_body(shared, session, wants, wait_s, is_committed)
+    news = session.news(shared.brokers[broker]) if session.told else []
     try:
         answer = client.call(broker, api, body, wait_s=wait_s, timeout_s=timeout_s)
     except Lost:
@@ -157,12 +158,12 @@ class Tail(Client):
                          else f"reader at broker {broker}")
         self.partitions, self.home = partitions, broker
         self.is_committed = any(p.is_transactional for p in partitions)
-        self.positions: dict[Partition, int] = {}
+        self.positions = dict.fromkeys(partitions, 0)
 
     def work(self) -> None:
         while not self.shared.is_ending:
             broker = self._some_replica() if self.home is None else self.home
-            followed = [p for p in self.partitions if self.home is None or self.rng.random() < 0.15]
+            followed = [p for p in self.partitions if self.rng.random() < 0.15]
             # Without a pause, the next Fetch waits at the end, and gets a record at its earliest.
             # Only such a row of requests lets partitions of a session become idle.
             while self._read(broker, followed) and self.takes_chance(0.7):
@@ -176,10 +177,11 @@ class Tail(Client):
 
     def _read(self, broker: int, followed: list[Partition]) -> bool:
         leaders = {p: self.shared.leader(p) for p in self.partitions}
-        self.positions = {
-            p: self.positions.get(p, p.reads[-1].end_offset if p.reads else 0)
-            for p, leader in leaders.items()
-            if leader.broker == broker or p in followed and broker in leader.replicas}
+        if self.home is not None:  # a partition that is new here goes on where the others are
+            self.positions = {
+                p: self.positions.get(p, p.reads[-1].end_offset if p.reads else 0)
+                for p, leader in leaders.items()
+                if leader.broker == broker or p in followed and broker in leader.replicas}
         if not self.positions:
             return False
         reads = read_on(self, broker, self.positions, 1.0, self.is_committed)

@@ -132,7 +132,7 @@ class Sessions(unittest.TestCase):
         self.session.advance(7, self.wants, {self.p: 5, self.q: 5}, now=10)
 
     def is_wrong(self, wanted, answered):
-        return any(self.session.faults(wanted, self.session.news(1), answered))
+        return any(self.session.faults(wanted, self.session.news(("one", 1)), answered))
 
     def test_request_has_only_changes(self):
         self.assertEqual(self.session.changes(self.wants), ([], []))
@@ -148,9 +148,9 @@ class Sessions(unittest.TestCase):
         self.assertTrue(self.is_wrong([self.p], [self.q]))
 
     def test_partition_is_dropped(self):
-        for broker, sent_at, end, is_owed in [(2, 11, 6, False), (1, 9, 6, False),
-                                              (1, 11, 5, False), (1, 11, 6, True)]:
-            self.p.note_acknowledged(broker, sent_at, end)
+        for port, sent_at, end, is_owed in [(2, 11, 6, False), (1, 9, 6, False),
+                                            (1, 11, 5, False), (1, 11, 6, True)]:
+            self.p.note_acknowledged(("one", port), sent_at, end)
             self.assertEqual(self.is_wrong(self.wants, []), is_owed)
             self.assertFalse(self.is_wrong(self.wants, [self.p]))
 
@@ -325,10 +325,19 @@ class Progress(unittest.TestCase):
     def test_work_gets_on_while_it_can(self):
         def judge(until, killed, *rests):
             work = Work("group", ("t",), [20], list(rests))
-            return rules(progress.work_stalls(self.PLAN, self.story(*killed), [work], until))
+            return rules(progress.work_stalls(self.PLAN, self.story(*killed), [], [work], until))
         self.assertFalse(judge(29, [1]) | judge(69, [1, 2]) | judge(33, [1], (21, 25)))
         for wrong in (31, [1]), (71, [1, 2]), (35, [1], (10, 21), (22, 25), (23, 24)):
             self.assertEqual(judge(*wrong), {"stall"})
+
+    def test_slow_disk_excuses_work_only_if_writes_are_slow(self):
+        def judge(kind, write_s):
+            story = replace(self.story(), harms=[Harm(kind, 1, 0, 0, 20, 60)])
+            writes = [Write("t", 0, -1, 1, 25, 25 + write_s, 0)]
+            return rules(progress.work_stalls(self.PLAN, story, writes,
+                                              [Work("group", ("t",), [20], [])], 40))
+        self.assertFalse(judge("slow", 1))
+        self.assertEqual(judge("slow", 0.2) & judge("far", 1), {"stall"})
 
     def test_reader_waits_only_from_the_next_write_on(self):
         def judge(written_at, read_at, *killed):

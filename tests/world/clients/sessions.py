@@ -4,6 +4,7 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from .history import Partition
+from .wire import Address
 
 
 class Want(NamedTuple):
@@ -39,7 +40,7 @@ class Session:
         self.id, self.epoch, self.wants = session_id, self.epoch + 1, wants
         self.told = {p: end for p, end in (self.told | told).items() if p in wants}
 
-    def news(self, broker: int) -> list[Partition]:
+    def news(self, broker: Address) -> list[Partition]:
         """Returns the partitions whose watermark this broker has raised since it last told that. An
         acknowledgement from before the session may be that of an earlier process."""
         return [p for p, end in self.told.items() if (last := p.acknowledged_by.get(broker))

@@ -117,7 +117,7 @@ class Transactor(Client):
             if not error:
                 records = placed(waiting.pop(p)[0], offset)
                 self.transaction.acknowledged += [(p, record) for record in records]
-                p.note_acknowledged(broker, sent_at, records[-1].offset + 1)
+                p.note_acknowledged(self.shared.brokers[broker], sent_at, records[-1].offset + 1)
 
     def commit_offsets(self, positions: dict[Partition, int], member_id: str = "", epoch: int = -1,
                        refusals: frozenset[int] = frozenset()) -> bool:

@@ -109,8 +109,8 @@ class Clients:
             self._writers += [Acks1Writer(shared, p)
                               for p in self._add_topic("acks1", plan.partitions, {})]
         if "compacted" in plan.kinds:
-            self._writers += [KeyWriter(shared, p, 0.3)
-                              for p in self._add_topic("compacted", 2, COMPACTION)]
+            p, = self._add_topic("compacted", 1, COMPACTION)
+            self._writers.append(KeyWriter(shared, p, 0.3))
             p, = self._add_topic(TABLE, 1, COMPACTION | {
                 "delete.retention.ms": str(TOMBSTONES_S * 1000)})
             self._tables.append(table := Table(p, TOMBSTONES_S))

@@ -68,7 +68,7 @@ class Writer(Client):
             write = Write(p.topic, p.index, acks, broker, sent_at, time.monotonic(), offset)
             if acks == ALL:
                 p.promised += records
-                p.note_acknowledged(broker, sent_at, records[-1].offset + 1)
+                p.note_acknowledged(self.shared.brokers[broker], sent_at, records[-1].offset + 1)
             else:
                 p.unpromised += [(write, record) for record in records]
             if self.is_timed:

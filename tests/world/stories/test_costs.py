@@ -68,7 +68,8 @@ def test_harm_costs_at_most_five_seconds(request, kind, victim):
 @pytest.mark.parametrize("victim", ["controller", "broker"])
 @pytest.mark.parametrize("kind", LINKS)
 def test_transactions_groups_and_queues_go_on_beside_a_bad_link(request, kind, victim):
-    """The limit is longer, because these clients also pause by themselves, for up to 7 s."""
+    """The limit is longer, because these clients also pause by themselves, for up to 7 s. Copiers
+    also wait for each other, so only the seed's rule, which knows their pauses, judges them."""
     binary = request.config.option.binary
     play = OneHarm(PLAN, Programs(binary, binary, {}, lambda node, pid: None))
     play.kind, play.is_controller = kind, victim == "controller"
@@ -78,8 +79,8 @@ def test_transactions_groups_and_queues_go_on_beside_a_bad_link(request, kind, v
     harm, = play.story.harms
     gaps = {work.name: max(b - a for a, b in itertools.pairwise(sorted(
         [harm.began_at, harm.ended_at, *(at for at in work.steps if harm.overlaps(at, at))])))
-        for work in play.clients.works()}
-    assert len(gaps) == 11 and max(gaps.values()) <= RECOVERY_S, gaps
+        for work in play.clients.works() if "copier" not in work.name}
+    assert len(gaps) == 9 and max(gaps.values()) <= RECOVERY_S, gaps
 
 
 @pytest.mark.parametrize("after_s", [0.5, 1.5])
