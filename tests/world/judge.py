@@ -52,7 +52,7 @@ def _can_take_writes(plan: Plan, story: Story, partition: Partition, unwell: set
     return bool(steady) or wanted.min_isr > 1 and not plan.has_write_caching
 
 
-def _is_owed(plan: Plan, story: Story, partition: Partition, last_write: float,
+def is_owed(plan: Plan, story: Story, partition: Partition, last_write: float,
              start: float, end: float) -> bool:
     harms = [harm for harm in story.harms if harm.kind not in MILD and harm.overlaps(start, end)]
     # An unreached node can still follow, vote, and commit alone. But for the others it counts as
@@ -70,7 +70,7 @@ def _look_back(story: Story, at: float, seconds: float) -> float:
     return max([at - seconds, *(moment for moment in story.whole_at if moment <= at)])
 
 
-def _limit_s(plan: Plan, story: Story, start: float, end: float) -> float:
+def stall_limit_s(plan: Plan, story: Story, start: float, end: float) -> float:
     since = _look_back(story, start, CAUGHT_UP_S)
     harms = [harm for harm in story.harms if harm.overlaps(since, end)]
     if plan.queues_new_segments and any(harm.kind == "slow" for harm in harms):
@@ -91,8 +91,8 @@ def stalls(plan: Plan, story: Story, writes: list[Write], until: float) -> Itera
                 continue
             inside = [moment for moment in changes if last < moment < following]
             for start, end in itertools.pairwise([last, *inside, following]):
-                limit_s = _limit_s(plan, story, start, end) + plan.later_s
-                if end - start > limit_s and _is_owed(plan, story, partition, last, start, end):
+                limit_s = stall_limit_s(plan, story, start, end) + plan.later_s
+                if end - start > limit_s and is_owed(plan, story, partition, last, start, end):
                     yield Finding("stall", f"from {story.clock(start)}, {partition[0]}-"
                                   f"{partition[1]} took no write for {end - start:.1f} s, though "
                                   f"enough replicas were well; the limit is {limit_s:.0f} s")

@@ -12,7 +12,7 @@ from typing import NamedTuple
 import judge
 import model
 import power
-from clients import NODE_SETTINGS
+from clients import LOGIN_PORT, LOGIN_SETTINGS, NODE_SETTINGS
 from model import MODEL, ROOT, SECOND, Process
 from plan import MILD, Plan, draw_tuning
 from story import Complaint, Story
@@ -131,6 +131,9 @@ class Node:
                     ",".join(f"{address(n)}:{QUORUM_PORT}" for n in voters)})
         listeners = [f"PLAINTEXT://{own}:{BROKER_PORT}", f"CONTROLLER://{own}:{QUORUM_PORT}"]
         layout = {"log.dirs": ",".join(self.log_dirs)}
+        if self.plan.clients.has_logins and not self.only_votes:
+            listeners.append(f"SASL_PLAINTEXT://{own}:{LOGIN_PORT}")
+            layout |= LOGIN_SETTINGS
         if self.plan.controllers:
             layout["process.roles"] = "controller" if self.only_votes else "broker"
         if self.plan.has_metadata_disk:

@@ -335,6 +335,8 @@ def draw(seed: int) -> Plan:
     if rng.random() < 2 * RARE:
         plan = replace(plan, acts=tuple(_with_rare_task(rng, act, max(plan.numbers()) + place)
                                         for place, act in enumerate(plan.acts, 1)))
+    if random.Random(f"{seed} logins").random() < 2 * RARE:
+        plan = replace(plan, clients=replace(plan.clients, has_logins=True))
     return plan
 
 

@@ -1,4 +1,5 @@
 """Plays one seed. `enter` starts this with the options as JSON, and it prints its result so."""
+import functools
 import gc
 import hashlib
 import itertools
@@ -16,6 +17,7 @@ import complaints
 import judge
 import kinds
 import model
+import progress
 import truth
 from clients import Clients
 from copies import Copies
@@ -70,12 +72,15 @@ class Play:
 
     def finish(self, is_whole: bool) -> None:
         self.story.tell("the clients end")
-        findings = list(judge.stalls(self.plan, self.story, self.clients.writes, time.monotonic()))
-        findings += self.clients.finish()
-        findings += judge.needless_losses(self.plan, self.story, self.clients.lost_acks1)
+        plan, story, clients, now = self.plan, self.story, self.clients, time.monotonic()
+        findings = [*judge.stalls(plan, story, clients.writes, now),
+                    *progress.read_stalls(plan, story, clients.writes, clients.reads(), now),
+                    *progress.work_stalls(plan, story, clients.works(), clients.slow_writes, now)]
+        findings += clients.finish(functools.partial(progress.rights_lag_s, plan, story))
+        findings += judge.needless_losses(plan, story, clients.lost_acks1)
         findings += self.copies.findings()
-        findings += complaints.needless_damage(self.plan, self.story)
-        self.story.findings += findings
+        findings += complaints.needless_damage(plan, story)
+        story.findings += findings
         if is_whole:
             truth.check_all_well(self.cluster)
 

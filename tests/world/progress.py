@@ -1,7 +1,6 @@
 """The rules of progress for all clients but writers. They are pure functions of the story."""
 import bisect
 import itertools
-import statistics
 from collections.abc import Iterable, Iterator
 
 import judge
@@ -12,7 +11,7 @@ from clients.history import Change
 from plan import MILD, Plan
 from story import Partition, Story
 
-WRITE_S_MAX = 0.25  # a transaction needs about eight syncs in a row, and has 3 s
+KAFKAS_LEASE_S = 6.0
 
 
 def _owed(plan: Plan, story: Story, partitions: list[Partition], last: float,
@@ -22,7 +21,7 @@ def _owed(plan: Plan, story: Story, partitions: list[Partition], last: float,
     inside = sorted(moment for harm in story.harms for moment in (harm.began_at, harm.ended_at)
                     if last < moment < following)
     for start, end in itertools.pairwise([last, *inside, following]):
-        if all(judge._is_owed(plan, story, p, last, start, end) for p in partitions):
+        if all(judge.is_owed(plan, story, p, last, start, end) for p in partitions):
             yield start, end
 
 
@@ -35,15 +34,14 @@ def _covered_s(spans: Iterable[tuple[float, float]], start: float, end: float) -
     return covered_s
 
 
-def _is_overloaded(story: Story, writes: list[Write], start: float, end: float) -> bool:
-    """Whether a slow disk made writes too slow for the clients' short transactions and locks."""
-    if not any(harm.kind == "slow" and harm.overlaps(start, end) for harm in story.harms):
-        return False
-    times = [w.acked_at - w.sent_at for w in writes if w.acks != 1 and start < w.acked_at < end]
-    return not times or statistics.fmean(times) > WRITE_S_MAX
+def _is_overloaded(story: Story, slow_writes: list[float], start: float, end: float) -> bool:
+    """Beside a slow disk or a thin link, guarantees.md lets each write wait. A transaction has
+    several in a row, and these clients give it only 3 s."""
+    return any(start < at < end for at in slow_writes) and any(
+        harm.kind in ("slow", "thin") and harm.overlaps(start, end) for harm in story.harms)
 
 
-def work_stalls(plan: Plan, story: Story, writes: list[Write], works: list[Work],
+def work_stalls(plan: Plan, story: Story, works: list[Work], slow_writes: list[float],
                 until: float) -> Iterator[Finding]:
     """Groups, queues and copiers get on while their topics take writes. The time in which one of
     their own clients dawdles does not count."""
@@ -56,7 +54,7 @@ def work_stalls(plan: Plan, story: Story, writes: list[Write], works: list[Work]
                 continue
             for start, end in _owed(plan, story, partitions, last, following):
                 waited_s = end - start - _covered_s(work.rests, start, end)
-                if waited_s > limit_s and not _is_overloaded(story, writes, start, end):
+                if waited_s > limit_s and not _is_overloaded(story, slow_writes, start, end):
                     yield Finding("stall", f"from {story.clock(start)}, {work.name} did not get on "
                                   f"for {waited_s:.1f} s, though enough nodes were well; the "
                                   f"limit is {limit_s:.0f} s")
@@ -73,7 +71,7 @@ def read_stalls(plan: Plan, story: Story, writes: list[Write],
             if place == len(sent) or following - sent[place].acked_at <= judge.ONE_HARM_S:
                 continue
             for start, end in _owed(plan, story, [partition], sent[place].acked_at, following):
-                limit_s = judge._limit_s(plan, story, start, end) + plan.later_s
+                limit_s = judge.stall_limit_s(plan, story, start, end) + plan.later_s
                 if end - start > limit_s:
                     yield Finding("stall", f"from {story.clock(start)}, {partition[0]}-"
                                   f"{partition[1]} gave no record for {end - start:.1f} s, though "
@@ -88,4 +86,4 @@ def rights_lag_s(plan: Plan, story: Story, change: Change, broker: int) -> float
                     and {broker, change.acked_by} & set(harm.nodes()) for harm in story.harms)
     if broker in change.awaited and not is_harmed:
         return 0
-    return RIGHTS_LAG_S + judge.KAFKAS_LEASE_S * plan.has_kafkas_times
+    return RIGHTS_LAG_S + KAFKAS_LEASE_S * plan.has_kafkas_times

@@ -4,7 +4,7 @@ from collections.abc import Callable, Iterator
 from itertools import zip_longest
 
 from .findings import Finding
-from .history import (NO_OFFSET, Change, Changes, Commit, End, Group, Partition, Queue, Record,
+from .history import (NO_OFFSET, Change, Changes, Commit, Group, Partition, Queue, Record,
                       Rights, Table, Transaction, Write, copy_key)
 
 RIGHTS_LAG_S = 11.0  # "When access ends" in docs/security.md
@@ -94,14 +94,13 @@ def _first_at(p: Partition, log: list[Record], time_ms: int) -> tuple[int, int]:
                 (NO_OFFSET, -1))
 
 
-def of_searches(p: Partition, log: list[Record], is_excused: Callable[[End], bool]) -> Findings:
+def of_searches(p: Partition, log: list[Record]) -> Findings:
     """A broker that finds nothing says that its log ends before the first such record."""
     for search in p.searches:
         offset, found_ms = _first_at(p, log, search.time_ms)
         if (search.offset, search.found_ms) == (offset, found_ms):
             continue
-        end = End(search.broker, offset, search.known_offset, search.asked_at)
-        if search.offset != NO_OFFSET or offset < search.known_offset and not is_excused(end):
+        if search.offset != NO_OFFSET or offset < search.known_offset:
             yield Finding("wrong-offset", f"{p} answered {search}, and the log has the time "
                           f"{found_ms} at offset {offset}")
 

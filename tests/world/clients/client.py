@@ -17,6 +17,7 @@ FIND_COORDINATOR = Api("FindCoordinator", 10, 2)
 REQUEST_S = 3.0
 BACKOFF_S, BACKOFF_S_MAX = 0.05, 0.4
 SILENT_S = 2.0  # how long a broker that did not answer is avoided, where any broker will do
+SLOW_WRITE_S = 0.5
 GROUP, TRANSACTION = 0, 1  # kinds of coordinators
 
 T = TypeVar("T")
@@ -48,6 +49,7 @@ class Shared:
         self.counts: Counter[str] = Counter()
         self.dismissals: Container[int] = ()  # with these errors, the cluster sends a client away
         self.rests: dict[str, list[tuple[float, float]]] = {}  # when each team dawdled
+        self.slow_writes: list[float] = []  # when a Produce ended that took SLOW_WRITE_S or more
         self.varies_batches = False  # in their compression, and in the ages of their records
         self.is_ending = False  # the faults are over, so clients finish their work
         self.has_all_jobs = False  # the writers have ended
@@ -179,6 +181,9 @@ class Client:
                                  else f"there was no broker for {api.name}")
             self.disconnect(broker)
             raise
+        finally:
+            if api.name == "Produce" and time.monotonic() - due >= SLOW_WRITE_S:
+                self.shared.slow_writes.append(time.monotonic())
 
     def call(self, broker: int, api: Api, body: bytes, *, wait_s: float = 0,
              timeout_s: float = REQUEST_S, led: Partition | None = None) -> Reader:

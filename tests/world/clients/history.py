@@ -3,7 +3,6 @@
 All times are seconds of the monotonic clock.
 """
 import math
-import time
 from dataclasses import dataclass, field
 from typing import Literal, NamedTuple
 
@@ -48,7 +47,6 @@ class End(NamedTuple):
     broker: int
     offset: int
     known_offset: int  # Partition.committed_end or stable_end when the question was sent
-    asked_at: float = 0
     answered_at: float = 0
     is_stable: bool = False  # the question had read_committed
 
@@ -60,7 +58,6 @@ class Search(NamedTuple):
     offset: int
     found_ms: int
     known_offset: int  # Partition.committed_end when the question was sent
-    asked_at: float = 0
 
 
 class Acknowledgement(NamedTuple):
@@ -80,9 +77,7 @@ class Partition:
     reads: list[Read] = field(default_factory=list)
     ends: list[End] = field(default_factory=list)
     committed_end: int = 0  # the highest offset that a client knows to be committed, plus one
-    ends_known_at: dict[int, float] = field(default_factory=dict)  # each value of committed_end
     stable_end: int = 0  # the same for the last stable offset
-    stable_known_at: dict[int, float] = field(default_factory=dict)
     acknowledged_by: dict[Address, Acknowledgement] = field(default_factory=dict)  # the last one
     searches: list[Search] = field(default_factory=list)
     times: dict[int, int] = field(default_factory=dict)  # of each offset that was read, in ms
@@ -98,7 +93,6 @@ class Partition:
 
     def note_committed(self, end_offset: int) -> None:
         self.committed_end = max(self.committed_end, end_offset)
-        self.ends_known_at.setdefault(self.committed_end, time.monotonic())
 
     def note_acknowledged(self, broker: Address, sent_at: float, end_offset: int) -> None:
         self.acknowledged_by[broker] = Acknowledgement(sent_at, end_offset)
@@ -106,13 +100,6 @@ class Partition:
 
     def note_stable(self, end_offset: int) -> None:
         self.stable_end = max(self.stable_end, end_offset)
-        self.stable_known_at.setdefault(self.stable_end, time.monotonic())
-
-    def outdated_for_s(self, end: End) -> float:
-        """For how long a higher end had been known when the question was sent."""
-        known_at = self.stable_known_at if end.is_stable else self.ends_known_at
-        return max((end.asked_at - at for offset, at in known_at.items() if offset > end.offset),
-                   default=0)
 
 
 @dataclass

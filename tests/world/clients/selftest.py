@@ -89,18 +89,18 @@ class Partitions(unittest.TestCase):
 
 class Offsets(unittest.TestCase):
     def test_search_by_time(self):
-        def judge(time_ms, offset, found_ms, known_offset=3, is_excused=False):
+        def judge(time_ms, offset, found_ms, known_offset=3):
             p = Partition("t", 0, times={0: 10, 1: 30, 2: 20},
                           searches=[Search(1, time_ms, offset, found_ms, known_offset)])
-            return rules(checks.of_searches(p, [A, B, C], lambda end: is_excused))
+            return rules(checks.of_searches(p, [A, B, C]))
         self.assertFalse(judge(10, 0, 10) | judge(20, 1, 30) | judge(31, NO_OFFSET, -1))
-        self.assertFalse(judge(11, NO_OFFSET, -1, 1) | judge(11, NO_OFFSET, -1, 2, True))
-        for wrong in (20, 2, 20), (10, 0, 11), (11, NO_OFFSET, -1, 2), (31, 3, 40, 3, True):
+        self.assertFalse(judge(11, NO_OFFSET, -1, 1))
+        for wrong in (20, 2, 20), (10, 0, 11), (11, NO_OFFSET, -1, 2), (31, 3, 40):
             self.assertEqual(judge(*wrong), {"wrong-offset"})
 
     def test_last_stable_offset(self):
         def judge(offset, answered_at, outcome="done"):
-            p = Partition("t", 0, ends=[End(1, offset, 0, 0, answered_at, True)])
+            p = Partition("t", 0, ends=[End(1, offset, 0, answered_at, True)])
             return rules(checks.stable_ends(
                 p, [Transaction("t", outcome, acknowledged=[(p, B)], end_sent_at=5)]))
         self.assertFalse(judge(1, 4) | judge(2, 6) | judge(2, 4, "refused"))
@@ -325,19 +325,18 @@ class Progress(unittest.TestCase):
     def test_work_gets_on_while_it_can(self):
         def judge(until, killed, *rests):
             work = Work("group", ("t",), [20], list(rests))
-            return rules(progress.work_stalls(self.PLAN, self.story(*killed), [], [work], until))
+            return rules(progress.work_stalls(self.PLAN, self.story(*killed), [work], [], until))
         self.assertFalse(judge(29, [1]) | judge(69, [1, 2]) | judge(33, [1], (21, 25)))
         for wrong in (31, [1]), (71, [1, 2]), (35, [1], (10, 21), (22, 25), (23, 24)):
             self.assertEqual(judge(*wrong), {"stall"})
 
-    def test_slow_disk_excuses_work_only_if_writes_are_slow(self):
-        def judge(kind, write_s):
+    def test_slow_disk_or_thin_link_excuses_work_only_while_writes_are_slow(self):
+        def judge(kind, slow_write_at):
             story = replace(self.story(), harms=[Harm(kind, 1, 0, 0, 20, 60)])
-            writes = [Write("t", 0, -1, 1, 25, 25 + write_s, 0)]
-            return rules(progress.work_stalls(self.PLAN, story, writes,
-                                              [Work("group", ("t",), [20], [])], 40))
-        self.assertFalse(judge("slow", 1))
-        self.assertEqual(judge("slow", 0.2) & judge("far", 1), {"stall"})
+            return rules(progress.work_stalls(self.PLAN, story, [Work("group", ("t",), [20], [])],
+                                              [slow_write_at], 40))
+        self.assertFalse(judge("slow", 25) | judge("thin", 25))
+        self.assertEqual(judge("slow", 19) & judge("far", 25), {"stall"})
 
     def test_reader_waits_only_from_the_next_write_on(self):
         def judge(written_at, read_at, *killed):

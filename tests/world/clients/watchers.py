@@ -46,9 +46,8 @@ class Watcher(Client):
 
     def _ask_ends(self, partitions: list[Partition], is_stable: bool) -> None:
         known = {p: p.stable_end if is_stable else p.committed_end for p in partitions}
-        asked_at = time.monotonic()
         for p, (_, offset) in self._ask(dict.fromkeys(partitions, LATEST), is_stable).items():
-            p.ends.append(End(self.broker, offset, known[p], asked_at, time.monotonic(), is_stable))
+            p.ends.append(End(self.broker, offset, known[p], time.monotonic(), is_stable))
             p.note_committed(offset)
             if is_stable:
                 p.note_stable(offset)
@@ -62,9 +61,9 @@ class Watcher(Client):
 
     def _search(self, partitions: list[Partition]) -> None:
         times = {p: self._some_time_ms(p) for p in partitions}
-        known, asked_at = {p: p.committed_end for p in partitions}, time.monotonic()
+        known = {p: p.committed_end for p in partitions}
         for p, (found_ms, offset) in self._ask(times, self.rng.random() < 0.5).items():
-            p.searches.append(Search(self.broker, times[p], offset, found_ms, known[p], asked_at))
+            p.searches.append(Search(self.broker, times[p], offset, found_ms, known[p]))
             self.count("searches by time")
             if offset != NO_OFFSET:
                 p.note_committed(offset + 1)

@@ -1,5 +1,4 @@
 """Chooses the topics and clients of a plan, runs them, and judges their history."""
-import functools
 import random
 import time
 from collections import Counter
@@ -91,6 +90,7 @@ class Clients:
         self._add_onlookers()
         self.topics = list(self._shared.topics)
         self.writes = self._shared.writes  # of the topics `idempotent` and `acks1`
+        self.slow_writes = self._shared.slow_writes
         self.lost_acks1: list[Write] = []
 
     def _add_topic(self, name: str, count: int, settings: dict[str, str]) -> list[Partition]:
@@ -182,12 +182,10 @@ class Clients:
         for writer in writers:
             writer.thread.join()
 
-    def finish(self, may_be_outdated: Callable[[int, float, float], bool] = lambda *_: False,
-               rights_lag_s: Callable[[Change, int], float] = lambda *_: checks.RIGHTS_LAG_S
+    def finish(self, rights_lag_s: Callable[[Change, int], float] = lambda *_: checks.RIGHTS_LAG_S
                ) -> list[Finding]:
-        """Lets the clients end their work, reads everything back, and checks it. `may_be_outdated`
-        gets a broker, a time, and for how long the end that it told then had been outdated.
-        `rights_lag_s` is that of checks.of_rights()."""
+        """Lets the clients end their work, reads everything back, and checks it. `rights_lag_s` is
+        that of checks.of_rights()."""
         shared = self._shared
         shared.is_ending = True
         self._await(self._writers + self._bursts)
@@ -204,8 +202,8 @@ class Clients:
         self._directory.is_halted = True
         shared.doubt.set()
         self._directory.thread.join()
-        return _shortened([*self._check(may_be_outdated),
-                           *checks.of_rights(self._rights, rights_lag_s), *shared.findings])
+        return _shortened([*self._check(), *checks.of_rights(self._rights, rights_lag_s),
+                           *shared.findings])
 
     def works(self) -> list[Work]:
         """Returns when each copier, and each partition of the groups and the queue, got on."""
@@ -247,7 +245,7 @@ class Clients:
     def _logs(self, topic: str) -> list[list[Record]]:
         return [p.log or [] for p in self._shared.topics.get(topic, [])]
 
-    def _check(self, may_be_outdated: Callable[[int, float, float], bool]) -> Iterator[Finding]:
+    def _check(self) -> Iterator[Finding]:
         """A partition that could not be read is left out. Its reader has reported that."""
         partitions = [p for topic in self._shared.topics.values() for p in topic]
         visible = {record.value for p in partitions if p.is_transactional
@@ -256,12 +254,9 @@ class Clients:
         for p in partitions:
             if p.topic == LETTERS:  # the brokers write these, and may repeat one
                 continue
-            is_excused = functools.partial(_is_excused, may_be_outdated, p)
-            p.ends = [end for end in p.ends
-                      if end.offset >= end.known_offset or not is_excused(end)]
             yield from checks.stable_ends(p, self._transactions)
             if p.log is not None:
-                yield from checks.of_searches(p, p.log, is_excused)
+                yield from checks.of_searches(p, p.log)
                 promised = p.promised + checks.committed_records(self._transactions, p, visible)
                 yield from checks.of_partition(p, p.log, promised)
                 self.lost_acks1 += checks.lost_with_acks1(p, p.log)
@@ -283,11 +278,6 @@ class Clients:
             letters, = self._logs(LETTERS)
             self._shared.counts["dead letters"] = len(letters)
             yield from checks.none_dropped(self._queue, self._logs(JOBS), letters)
-
-
-def _is_excused(may_be_outdated: Callable[[int, float, float], bool], p: Partition,
-                end: End) -> bool:
-    return may_be_outdated(end.broker, end.asked_at, p.outdated_for_s(end))
 
 
 def _start(clients: Sequence[Client]) -> None:
