@@ -273,6 +273,7 @@ struct health_advice demotions_hear(struct demotions *d, const struct image *img
     w->seen.log_behind_ms =
         progress_note(&w->log, report->log_index, report->committed_index, now_ms);
     w->seen.roles_behind_ms = progress_note(&w->roles, report->roles_index, img->index, now_ms);
+    w->seen.needs_roles = report->roles_index < w->recall.roles_index;
     recall_hear(&w->recall, report->recall);
     if (now_ms >= w->demote_ms && begins_to_fail_over(d, img, b, now_ms))
         recall_begin(&w->recall, RECALL_DEMOTION, now_ms);

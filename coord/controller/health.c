@@ -190,6 +190,8 @@ static void metadata_judge(const struct health_view *v, const struct health_brok
     out->suspect |= b->log_behind_ms >= SUSPECT_MS;
     if (out->hangs)
         out->stale = MAX(b->log_behind_ms, b->roles_behind_ms) >= v->stall_ms / 4;
+    else if (b->needs_roles && b->roles_behind_ms >= v->stall_ms)
+        out->stale = true; /* it serves nothing, so its other partitions need new leaders too */
     else
         out->stale = b->log_behind_ms >= v->stall_ms &&
                      stands_alone(v, b, b->demoted == DEMOTION_STUCK, b->log_behind_ms, false);

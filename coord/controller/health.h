@@ -68,6 +68,7 @@ struct health_broker {
     int64_t active_ms;       /* for how long it has been active, with hellos in time */
     int64_t log_behind_ms;   /* for how long it has applied none of the entries that it lacks */
     int64_t roles_behind_ms; /* the same for the roles of its replicas */
+    bool needs_roles;        /* it gets no lease until it has newer ones (recall.h) */
 };
 
 /* The brokers that were heard lately. */

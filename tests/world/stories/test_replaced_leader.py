@@ -55,3 +55,21 @@ def test_it_tells_no_end_that_its_successor_has_passed(make_cluster, harm, sessi
     is_over.set()
     later_ends = [end for asked_at, end in ends if asked_at > written_at]
     assert not [end for end in later_ends if end <= written.base_offset]
+
+
+def test_a_recall_that_cannot_end_stops_no_consumer(make_cluster):
+    """The quorum stores nothing from the moment at which the lease is recalled."""
+    cluster = make_cluster(3, auto_balance="false")
+    controller = cluster.controller()
+    leader, other = sorted(set(cluster.ids()) - {controller})
+    cluster.create_on("t", [leader, other, controller])
+    cluster.write("t", [b"before"])
+    hang(cluster, leader)
+    with cluster.connect(leader) as conn:
+        assert api.produce(conn, "t", batch([b"needs a sync"]), acks=1).error == 0
+        until(lambda: api.list_offsets(conn, "t", -1).error, pause_s=0.0001, what="the recall")
+    for node in controller, other:
+        hang(cluster, node)
+    time.sleep(5)
+    with cluster.connect(leader) as conn:
+        assert api.fetch(conn, [("t", 0, 0)]).partitions[0].records

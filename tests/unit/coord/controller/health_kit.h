@@ -17,7 +17,8 @@ struct harm {
     int64_t large_ms; /* since when one call lasts, while other syncs end */
     int64_t lacked;   /* entries of the metadata log, although it applies some */
     bool full, stale, two_folders, third_folder, second_full, silent;
-    bool is_older; /* its software knows no recalls */
+    bool keeps_roles; /* it gets the metadata, but gives its replicas no new roles */
+    bool is_older;    /* its software knows no recalls */
     struct health_advice advice;
 };
 
@@ -56,7 +57,7 @@ static inline void report_once(struct world *w, int32_t id)
                               links,
                               BROKERS,
                               index,
-                              index,
+                              h->keeps_roles ? 1 : index,
                               w->k.index,
                               h->advice.folders,
                               buffer_slice(&list),

@@ -121,3 +121,15 @@ KIT_TEST(a_recall_lasts_while_its_command_may_take_effect)
     assert_false(has_no_lease(w, 2));
     assert_string_equal(after(w, DEMOTION_WAIT_MS), ",,");
 }
+
+KIT_TEST(a_broker_that_gets_no_lease_back_for_lack_of_roles_is_fenced)
+{
+    struct world *w = *state;
+    w->of[2].keeps_roles = true;
+    pass(w, 5000);
+    assert_false(image_find_broker(kit_image(&w->k), 2)->fenced);
+    (void)demotions_recall(&w->d, 2, w->now_ms);
+    demotions_recall_end(&w->d, kit_image(&w->k), 2);
+    pass(w, 2000);
+    assert_true(image_find_broker(kit_image(&w->k), 2)->fenced);
+}
