@@ -80,6 +80,7 @@ static void fail(struct log_dir *dir, int err)
     LOG_ERROR("a log folder failed", "dir=%s error=\"%s\" next=\"its replicas go offline\"",
               dir->path, strerror(-err));
     o->error = err;
+    o->retry_ms = 0;
     dir->failed = true;
     replicas_each_in(dir, take_offline, (char[]){"its log folder failed"});
     if (clock_monotonic_ms() - o->ended_ms > WELL_MS)
@@ -180,6 +181,7 @@ void dirs_await_room(struct log_dir *dir, int err)
 {
     dir->outage.awaits_room = true;
     dir->outage.free_bytes = err == -ENOSPC ? dir->fs->free_bytes(dir->fs->arg, dir->path) : -1;
+    dir->outage.tried_ms = clock_monotonic_ms();
     pause_begin(&dir->outage);
 }
 
@@ -188,7 +190,10 @@ static void load_late(struct log_dir *dir)
     struct outage *o = &dir->outage;
     struct loading *late;
     int64_t free_bytes = dir->fs->free_bytes(dir->fs->arg, dir->path);
-    if ((free_bytes >= 0 && free_bytes <= o->free_bytes) || !is_same_disk(dir)) {
+    /* The room may have come just after the last try, or inodes may have been the cause. */
+    bool is_as_full = free_bytes >= 0 && free_bytes <= o->free_bytes &&
+                      clock_monotonic_ms() - o->tried_ms < WELL_MS;
+    if (is_as_full || !is_same_disk(dir)) {
         o->retry_ms = clock_monotonic_ms() + PAUSE_MIN_MS;
         return;
     }
@@ -198,6 +203,7 @@ static void load_late(struct log_dir *dir)
     } else if (err == 0) {
         o->awaits_room = false;
         atomic_store(&o->late, late);
+        pause_begin(o); /* in case that its failure does not end with the merge */
         replicas_roles_due(dir->owner);
     } else if (err != -ECANCELED) {
         LOG_ERROR("cannot read a log folder", "dir=%s error=\"%s\"", dir->path, strerror(-err));
@@ -209,15 +215,17 @@ bool replicas_add_late(struct replicas *rs)
 {
     bool any = false;
     FOR_EACH (dir, rs->dirs, rs->dirs_count) {
-        struct loading *late = atomic_exchange(&dir->outage.late, NULL);
+        struct loading *late = atomic_load(&dir->outage.late);
         if (late == NULL)
             continue;
         loading_merge(late);
-        loading_free(late);
-        dir->failed = false;
-        dir->outage.error = 0;
+        if (failure_end(dir)) {
+            dir->outage.error = 0;
+            LOG_INFO("a log folder works again", "dir=%s replicas=%d", dir->path,
+                     dir->replicas_count);
+        }
         reserve_open(dir);
-        LOG_INFO("a log folder works again", "dir=%s replicas=%d", dir->path, dir->replicas_count);
+        loading_free(atomic_exchange(&dir->outage.late, NULL));
         any = true;
     }
     return any;
@@ -227,11 +235,14 @@ static void retry(struct log_dir *dir)
 {
     struct outage *o = &dir->outage;
     o->retry_ms = 0;
+    bool is_merged = atomic_load(&o->late) == NULL;
+    if (!dir->failed)
+        return;
     if (dir->disk.broken) {
         replicas_each_in(dir, give_up, NULL);
     } else if (o->awaits_room) {
         load_late(dir);
-    } else if (is_same_disk(dir) && probe(dir) == 0 && failure_end(dir)) {
+    } else if (is_merged && is_same_disk(dir) && probe(dir) == 0 && failure_end(dir)) {
         LOG_INFO("a log folder works again", "dir=%s next=\"its logs are recovered\"", dir->path);
         o->ended_ms = clock_monotonic_ms();
         replicas_roles_due(dir->owner);

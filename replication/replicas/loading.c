@@ -494,6 +494,10 @@ static void add_missing(struct loading *l, int log_dir, struct slice key, int64_
     if (map_find(&l->table, MAP_KEY(replica)) != NULL || shelf_has(l->rs, id, index) ||
         belongs_to_another(l->rs, dir, topic, index, id))
         return;
+    struct replica *moved = l->late != NULL ? replicas_find(l->rs, id, index) : NULL;
+    replica_unref(moved);
+    if (moved != NULL)
+        return;
     struct replica_entry *e = replica_entry_new(l->rs, log_dir, topic, id, index);
     e->checkpointed = checkpoints_of(dir, topic, index, id);
     replica_enter(e, REPLICA_DAMAGED);
@@ -769,8 +773,14 @@ static void late_future_end(const struct log_dir *dir, const char *name)
     char path[FS_PATH_MAX];
     struct replica_key key;
     snprintf(path, sizeof(path), "%s/%s", dir->path, name);
-    future_end(rs->fs, path,
-               future_key(rs->fs, path, &key) && replicas_works(rs, key.topic_id, key.index));
+    if (!future_key(rs->fs, path, &key) || !replicas_works(rs, key.topic_id, key.index)) {
+        future_end(rs->fs, path, false);
+        return;
+    }
+    char retired[FS_PATH_MAX]; /* this thread gives roles, and a large copy takes long to delete */
+    partition_folder_name(path, key.topic_id, DELETED_FOLDER, retired);
+    if (rs->fs->rename(rs->fs->arg, path, retired) == 0)
+        remover_add(rs, mem_strdup(retired));
 }
 
 void loading_merge(struct loading *l)

@@ -118,9 +118,9 @@ struct outage {
     struct mutex lock;       /* taken last */
     struct list left_behind; /* guarded by lock */
     /* The start had no room to replay the journal, and has read no log. The next try needs more
-     * free bytes than the last one has left. */
+     * free bytes than the last one has left, or a minute. */
     bool awaits_room;
-    int64_t free_bytes;
+    int64_t free_bytes, tried_ms;
     struct loading *_Atomic late; /* its logs since then; replicas_add_late() takes them */
 };
 
