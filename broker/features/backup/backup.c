@@ -75,6 +75,9 @@ static void pause_begin(struct backup *b)
         fprintf(stderr, "millrace: this node cannot get the newest metadata, so the backup may "
                         "have an older state. See millrace cluster status FILE\n");
         b->failures++;
+    } else {
+        fprintf(stderr, "millrace: the node has neither paused compaction nor caught up, as with "
+                        "an older version. The backup may lack the newest metadata\n");
     }
 }
 
