@@ -505,11 +505,19 @@ static void add_missing(struct loading *l, int log_dir, struct slice key, int64_
     map_put(&l->table, MAP_KEY(replica), e);
     dir->replicas_count++;
     l->offline++;
-    /* It may have been removed since the checkpoint. If it is still wanted, its role fails. */
-    LOG_INFO("a partition that was on disk is not there",
+    e->was_missing = true;
+}
+
+void loading_tell_missing(struct replica_entry *e)
+{
+    if (!e->was_missing)
+        return;
+    e->was_missing = false;
+    LOG_WARN("a partition that was on disk is not there",
              "dir=%s partition=" SLICE_FMT "-%d recovery_point=%" PRId64
              " next=\"the replica stays offline and its folder is kept\"",
-             dir->path, SLICE_ARG(topic), index, recovery_point);
+             replica_log_dir(e)->path, SLICE_ARG(e->base.topic), e->base.index,
+             e->checkpointed.recovery_point);
 }
 
 /* --- All replicas --- */

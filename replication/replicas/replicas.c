@@ -533,6 +533,7 @@ enum error_code replicas_apply(struct replicas *rs, struct slice topic, struct u
         err = entry_create(rs, topic, topic_id, index, config, &e);
     if (err != ERR_NONE)
         return err;
+    loading_tell_missing(e);
     /* Before the role: a new leader's first batch already meets them. */
     mutex_lock(&e->base.rules_lock);
     e->base.rules = config->rules;

@@ -70,6 +70,7 @@ struct replica_entry {
     int disk_error;     /* -errno that has taken it offline; 0: none is known */
     char *refused_path; /* owned; the file that has caused it, or NULL */
     bool doubtful;      /* it is reported as LOG_DOUBTFUL, until the metadata is sure of it */
+    bool was_missing;   /* at the start, and nobody was told; only for replicas_apply()'s thread */
     bool told_damaged;  /* it was reported as LOG_DAMAGED; only for replicas_apply()'s thread */
     struct log_peek left_of_log; /* likewise: what was reported */
     bool was_open; /* its log was closed while the node ran, so the last clean stop says nothing */
@@ -304,6 +305,9 @@ bool loading_run(struct loading *l);
 int loading_late(struct log_dir *dir, struct loading **out) MUST_CHECK;
 /* Puts these logs into the table. The folder still counts as failed. */
 void loading_merge(struct loading *l);
+/* Warns once of a wanted replica that only the checkpoints knew. They also list one that was
+ * removed just before a crash. */
+void loading_tell_missing(struct replica_entry *e);
 /* Estimates the remaining time from the time that the finished logs took. `done` is at least 1. */
 int64_t loading_seconds_left(int64_t elapsed_ms, int done, int total);
 /* Opens or creates the log of an entry, and its partition. The log must have what e->checkpointed
