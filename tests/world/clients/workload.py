@@ -12,7 +12,7 @@ from .client import Client, Shared
 from .copiers import GroupCopier
 from .findings import Finding
 from .groups import HEARTBEAT_MS, SESSION_MS, ClassicMember, ConsumerMember
-from .history import (Change, Changes, Commit, End, Group, Partition, Queue, Record, Rights, Table,
+from .history import (Change, Changes, Commit, Group, Partition, Queue, Record, Rights, Table,
                       Transaction, Verdict, Work, Write)
 from .logins import FinalGuest, Guest, Warden
 from .queues import LOCK_MS, Worker
