@@ -83,20 +83,28 @@ class Copies:
         files = self._files(node, write.partition)
         return acked.checksum in files.checksums(write.offset, acked.producer)
 
+    def _copies(self, nodes: list[int], write: Write, producer: bytes) -> Iterator[int]:
+        for node in nodes:
+            files = self._files(self.cluster.nodes[node], write.partition)
+            yield from itertools.islice(files.checksums(write.offset, producer), 1)
+
     def on_write(self, write: Write, batch: bytes) -> None:
         """Runs when the answer arrives. No time passes, so a follower cannot catch up meanwhile."""
         if write.topic != TOPIC or write.offset < 0:
             return
         nodes, producer, wanted = self.cluster.nodes, batch[PRODUCER], self.plan.clients.min_isr
         harmed = [n for n in nodes if self._was_damaged(n, write.sent_at, write.acked_at)]
-        found = ((n, checksum) for n in nodes if n not in harmed for checksum in itertools.islice(
-            self._files(nodes[n], write.partition).checksums(write.offset, producer), 1))
-        holders = dict(itertools.islice(found, wanted))
+        well = [n for n in nodes if n not in harmed]
+        # A former leader may have the same batch at the same offset, with an older epoch.
+        copies = [*self._copies([write.broker] * (write.broker in well), write, producer)]
+        checksum = max(copies or self._copies(well, write, producer), default=0)
+        acked = Acked(write, producer, checksum)
+        holders = [*itertools.islice((n for n in well if self._has(nodes[n], acked)), wanted)]
         if len(holders) + len(harmed) < wanted:
-            self.too_few.append((write, [*holders]))
+            self.too_few.append((write, holders))
         if not holders:
             return
-        self.acked[write.partition].append(acked := Acked(write, producer, min(holders.values())))
+        self.acked[write.partition].append(acked)
         if write.broker not in self.news:
             self.news[write.broker] = threading.Event(), {}
             in_thread(self.story, functools.partial(self._follow, nodes[write.broker]))

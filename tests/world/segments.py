@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import NamedTuple
 
-FRAME = struct.Struct(">qi4xb")  # a batch's first offset, the size of its rest, and its version
+FRAME = struct.Struct(">qiib")  # a batch's first offset, the size of its rest, epoch and version
 LENGTH_END = 12
 PRODUCER = slice(43, 61)  # its producer id, epoch, sequence and count, which no broker changes
 PAGE_BYTES = 4096
@@ -21,14 +21,15 @@ class Spot(NamedTuple):
 
 
 def _batches(file: str, position: int) -> Iterator[tuple[Spot, int]]:
-    """Yields each batch from this position on, with a checksum of all its bytes."""
+    """Yields each batch from this position on, with a checksum of all its bytes. That of a later
+    leader epoch is higher."""
     with open(file, "rb", buffering=0) as opened:
         while len(frame := os.pread(opened.fileno(), FRAME.size, position)) == FRAME.size:
-            offset, size, magic = FRAME.unpack(frame)
+            offset, size, epoch, magic = FRAME.unpack(frame)
             if not 0 < size < 1 << 24 or magic != 2:
                 return
             data = os.pread(opened.fileno(), LENGTH_END + size, position)
-            yield Spot(file, position, offset, data[PRODUCER]), zlib.crc32(data)
+            yield Spot(file, position, offset, data[PRODUCER]), epoch << 32 | zlib.crc32(data)
             position += LENGTH_END + size
 
 
