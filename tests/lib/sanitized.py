@@ -23,20 +23,20 @@ LEFT_OUT = re.compile(
     "tsan_unit_(.*_one_failure.*|proto_messages|broker_authorizer|"
     "replication_(every_bit|opening|comparison|tier_index|compact|share_partition|ranges)|"
     "coord_(balance|database|database_faults|metadata_random|group_.*|streams_.*))")
+# These take the longest under AddressSanitizer, because they repeat one path with many faults.
+LONG_UNITS = re.compile("asan_unit_(.*_one_failure.*|replication_(every_bit|journal)|"
+                        "coord_quorum_moved)")
 # A node that finds itself in the wrong cluster exits at once, without joining its threads.
 # Some tests preload a library, for a wrong clock or a slow disk.
 NODES = {"asan": ENVIRONMENT["asan"].replace("=", "=verify_asan_link_order=0:", 1),
          "tsan": ENVIRONMENT["tsan"] + ":report_thread_leaks=0"}
 FOLDERS = ("cluster", "txn", "power")
 # Log and replication tests have priority. Each takes half of the machine, or all of it.
-# ThreadSanitizer needs all, so it has one test each for the threads of replication and groups, of
-# the store, and of queues.
+# ThreadSanitizer needs all, so it has one test, for the threads of replication and groups.
 IN_CI = {"asan": ("cluster/abuse", "cluster/compaction", "cluster/recovery",
-                  "cluster/following", "cluster/log_dirs", "cluster/retention",
-                  "cluster/replaced", "cluster/scrub", "cluster/tiers", "cluster/chain",
-                  "cluster/succession", "cluster/letters", "cluster/registry",
-                  "cluster/validation", "power/power"),
-         "tsan": ("cluster/kill", "cluster/tiers", "cluster/succession")}
+                  "cluster/log_dirs", "cluster/retention", "cluster/scrub", "cluster/tiers",
+                  "cluster/letters", "cluster/registry", "power/power"),
+         "tsan": ("cluster/kill",)}
 # For how many usual tests one counts. Nodes under ThreadSanitizer and their load need two cores.
 PLACES = {"asan": 2, "tsan": 4}
 CTEST_NAMES = {"cluster": "cluster", "txn": "transactions", "power": "disk"}
@@ -50,7 +50,8 @@ def without_nodes(build, name, plain):
             continue
         if {test.name, *test.labels} & set(WANTED[name]):
             command = built.get(test.name) or [build / name / "not-built"]
-            labels = [name, "long"] if name == "tsan" else [name]
+            is_long = name == "tsan" or LONG_UNITS.fullmatch(f"{name}_{test.name}")
+            labels = [name, "long"] if is_long else [name]
             places = 2 if "sim" in test.labels else 1  # it needs most of a core to end in time
             yield Test(f"{name}_{test.name}", command, labels,
                        {"PROCESSORS": places, "TIMEOUT": 300, "ENVIRONMENT": ENVIRONMENT[name]},

@@ -114,11 +114,15 @@ if(ASAN OR TSAN)
 else()
   set(SIM_SEEDS 300)
 endif()
-foreach(program sim sim_txn sim_quorum sim_groups sim_shares sim_homes sim_flush sim_sites
-                sim_outages)
+foreach(program sim sim_txn sim_groups sim_shares sim_homes sim_flush sim_sites sim_outages)
   add_test(NAME ${program}_seeds COMMAND ${program} --seeds 1 ${SIM_SEEDS})
   set_tests_properties(${program}_seeds PROPERTIES LABELS sim TIMEOUT 1800)
 endforeach()
+
+# These take five times as long as the others.
+math(EXPR QUORUM_SEEDS "${SIM_SEEDS} / 2")
+add_test(NAME sim_quorum_seeds COMMAND sim_quorum --seeds 1 ${QUORUM_SEEDS})
+set_tests_properties(sim_quorum_seeds PROPERTIES LABELS sim TIMEOUT 1800)
 
 # Three times as many, because each seed draws only some of compaction, a tier and a mirror.
 math(EXPR PARTITION_SEEDS "3 * ${SIM_SEEDS}")

@@ -4,5 +4,5 @@ add_test(NAME syncs_simulated COMMAND ${PLACES} simulated $<TARGET_FILE:sim_outa
 add_test(NAME syncs_stories COMMAND ${PLACES} stories $<TARGET_FILE:millrace_mutants>)
 set_tests_properties(syncs_table PROPERTIES LABELS tidy TIMEOUT 300)
 set_tests_properties(syncs_simulated PROPERTIES LABELS sim TIMEOUT 600)
-set_tests_properties(syncs_stories PROPERTIES LABELS world TIMEOUT 1800 SKIP_RETURN_CODE 77
+set_tests_properties(syncs_stories PROPERTIES LABELS "world;long" TIMEOUT 1800 SKIP_RETURN_CODE 77
                      ENVIRONMENT MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients)

@@ -43,3 +43,4 @@ set(VARIABLES MILLRACE=$<TARGET_FILE:millrace> MILLRACE_MUTANTS=$<TARGET_FILE:mi
 set_tests_properties(world_clients_checks world_selftests world_mutants world_release ${SEEDED}
   ${STORIES}
   PROPERTIES LABELS world TIMEOUT 1800 SKIP_RETURN_CODE 77 ENVIRONMENT "${VARIABLES}")
+set_tests_properties(world_mutants world_release PROPERTIES LABELS "world;long") # they test tests
