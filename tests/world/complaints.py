@@ -10,7 +10,7 @@ from story import Complaint, Harm, Story
 # Every error counts, and the warnings with these words. So a new message needs no entry here.
 WORDS = re.compile(r"damaged|rebuilding|lost|lacks|missing|aside|unusable|unreadable|is gone|torn"
                    r"|not there|not be whole|below high|a gap|replaced by an empty|raft log")
-EVERYDAY = re.compile(r"aio: |cut: records that the leader has replaced")
+EVERYDAY = re.compile(r"aio: |cut: records that the leader has replaced|partition_purges: copying")
 # A write that a crash interrupts has never counted. A start cannot always tell one from damage.
 TORN = re.compile(r"cut torn tail|its end is set aside|unusable producer snapshot"
                   r"|a half-made folder|rebuilding leader epochs|quorum_segments: ")

@@ -1,10 +1,12 @@
 """Checks each replica's own files against what was acknowledged with acks=all.
 
-A node owes a batch from the moment at which the broker that has acknowledged it shows that node in
-the ISR or the ELR. It owes all earlier batches too, for as long as it has the replica.
+A node has a batch if a sync covers its bytes in some file. It owes a batch from the moment at which
+the broker that has acknowledged it shows that node in the ISR or the ELR. It owes all earlier
+batches too, for as long as it has the replica.
 """
 import functools
 import itertools
+import os
 import threading
 import time
 from collections import defaultdict
@@ -17,9 +19,11 @@ import judge
 from clients import Write
 from clients.findings import Finding
 from clients.wire import Api, Connection, Lost, Reader, compact_array, compact_string
+from model import ROOT
 from nodes import BROKER_PORT, Cluster, Node, in_thread
-from segments import PRODUCER, Segments
+from segments import PRODUCER, Segments, Spot
 from story import Partition
+from unsynced import Unsynced
 
 TOPIC = "idempotent"  # nothing is deleted there
 DESCRIBE_PARTITIONS = Api("DescribeTopicPartitions", 75, 0, True)
@@ -68,25 +72,37 @@ class Copies:
         self.lacks: list[Lack] = []
         self.too_few: list[tuple[Write, list[int]]] = []  # with the nodes that had it
         self.segments: dict[tuple[int, int], Segments] = {}
+        self.unsynced: dict[tuple[int, int], Unsynced] = {}  # by host and disk
         self.news: dict[int, tuple[threading.Event, dict[int, Acked]]] = {}  # by broker
         cluster.on_loaded = self._check_loaded
 
     def _files(self, node: Node, index: int) -> Segments:
-        return self.segments.setdefault((node.id, index),
-                                        Segments(node.log_dirs, f"{TOPIC}-{index}"))
+        if (node.id, index) not in self.segments:
+            self.segments[node.id, index] = Segments(node.log_dirs, f"{TOPIC}-{index}")
+        return self.segments[node.id, index]
 
     def _was_damaged(self, node: int, since: float, at: float) -> bool:
         return complaints.was_damaged(self.plan, self.story, node, since, at)
 
     def _has(self, node: Node, acked: Acked) -> bool:
-        write = acked.write
-        files = self._files(node, write.partition)
-        return acked.checksum in files.checksums(write.offset, acked.producer)
+        copies = self._files(node, acked.write.partition).copies(acked.write.offset, acked.producer)
+        return any(checksum == acked.checksum and self._is_synced(node, spot)
+                   for spot, checksum in copies)
+
+    def _is_synced(self, node: Node, spot: Spot) -> bool:
+        if self.plan.has_write_caching:
+            return True
+        number = int(spot.file.removeprefix(f"{ROOT}/{node.at}/")[0])
+        if (node.at, number) not in self.unsynced:
+            self.unsynced[node.at, number] = Unsynced(node.at, number)
+        return not self.unsynced[node.at, number].touches(os.stat(spot.file).st_ino, spot.position,
+                                                          spot.position + spot.size)
 
     def _copies(self, nodes: list[int], write: Write, producer: bytes) -> Iterator[int]:
         for node in nodes:
             files = self._files(self.cluster.nodes[node], write.partition)
-            yield from itertools.islice(files.checksums(write.offset, producer), 1)
+            for _, checksum in itertools.islice(files.copies(write.offset, producer), 1):
+                yield checksum
 
     def on_write(self, write: Write, batch: bytes) -> None:
         """Runs when the answer arrives. No time passes, so a follower cannot catch up meanwhile."""
@@ -99,6 +115,7 @@ class Copies:
         copies = [*self._copies([write.broker] * (write.broker in well), write, producer)]
         checksum = max(copies or self._copies(well, write, producer), default=0)
         acked = Acked(write, producer, checksum)
+        well.sort(key=lambda n: (n, write.partition) not in self.debts)  # the likely ones first
         holders = [*itertools.islice((n for n in well if self._has(nodes[n], acked)), wanted)]
         if len(holders) + len(harmed) < wanted:
             self.too_few.append((write, holders))
@@ -160,7 +177,7 @@ class Copies:
         for write, holders in self.too_few[:1]:
             yield Finding("too-few", f"at {self.story.clock(write.acked_at)}, node {write.broker} "
                           f"acknowledged offset {write.offset} of {TOPIC}-{write.partition}, which "
-                          f"only the nodes {holders} had")
+                          f"only the nodes {holders} had on disk")
         told = set()
         for lack in self.lacks:
             write = lack.debt.acked.write

@@ -4,6 +4,7 @@ Only a program that `enter` has started can import this. machine/model.h explain
 """
 import ctypes
 import os
+from collections import Counter
 from collections.abc import Sequence
 from pathlib import Path
 
@@ -16,6 +17,7 @@ HANGS_NEVER, HANGS_IN_SYNCS, HANGS_IN_CHANGES = range(3)
 MS = 1_000_000  # the model's times are nanoseconds
 SECOND = 1000 * MS
 FIRST_WALL_NS = 1_798_761_600 * SECOND  # a midnight, so that the logs show the time since the start
+RECOUNTS: Counter[Path] = Counter()  # by disk
 LIBRARY = ctypes.CDLL(None)
 WITHOUT_SYNC = {name: value for name, value in os.environ.items() if name == "WITHOUT_SYNC"}
 
@@ -74,8 +76,13 @@ def changes_of(disk: Disk) -> bytes:
     return ctypes.string_at(LIBRARY.world_changes(ctypes.byref(disk)), disk.changes_bytes)
 
 
+def changes_in_place(disk: Disk) -> memoryview:
+    return ctypes.memoryview_at(LIBRARY.world_changes(ctypes.byref(disk)), disk.changes_bytes)
+
+
 def recount(folder: Path) -> None:
     """Tells the disk that the driver has changed its files, and that all of them are synced."""
+    RECOUNTS[folder] += 1
     LIBRARY.world_recount(bytes(folder))
 
 

@@ -4,7 +4,6 @@ import os
 import struct
 import zlib
 from collections.abc import Iterable, Iterator
-from pathlib import Path
 from typing import NamedTuple
 
 FRAME = struct.Struct(">qiib")  # a batch's first offset, the size of its rest, epoch and version
@@ -18,6 +17,7 @@ class Spot(NamedTuple):
     position: int
     offset: int
     producer: bytes = b""
+    size: int = 0
 
 
 def _batches(file: str, position: int) -> Iterator[tuple[Spot, int]]:
@@ -29,13 +29,14 @@ def _batches(file: str, position: int) -> Iterator[tuple[Spot, int]]:
             if not 0 < size < 1 << 24 or magic != 2:
                 return
             data = os.pread(opened.fileno(), LENGTH_END + size, position)
-            yield Spot(file, position, offset, data[PRODUCER]), epoch << 32 | zlib.crc32(data)
+            spot = Spot(file, position, offset, data[PRODUCER], len(data))
+            yield spot, epoch << 32 | zlib.crc32(data)
             position += LENGTH_END + size
 
 
 def _hits(file: str, wanted: bytes, start: int) -> Iterator[int]:
     with open(file, "rb") as opened, mmap.mmap(opened.fileno(), 0, prot=mmap.PROT_READ) as data:
-        for position, end in (start, len(data)), (0, start + len(wanted)):
+        for position, end in (start - 1, len(data)), (0, start + len(wanted)):
             while (position := data.find(wanted, position + 1, end)) >= 0:
                 yield position
 
@@ -65,14 +66,13 @@ class Segments:
         return {(spot.offset, checksum) for files in self._files() for file in files
                 for spot, checksum in _batches(file, 0)}
 
-    def checksums(self, offset: int, producer: bytes) -> Iterator[int]:
-        """Yields those of the copies of this batch: in the segments, and then in the large files
-        beside them, such as a journal."""
-        if self.last.offset <= offset and os.path.exists(self.last.file):
-            yield from self._search([self.last], offset, producer)
-        for files in self._files():
-            firsts = [Spot(file, 0, 0) for file in files if int(Path(file).stem) <= offset]
-            yield from self._search(firsts[-1:], offset, producer)
+    def copies(self, offset: int, producer: bytes) -> Iterator[tuple[Spot, int]]:
+        """Yields each copy of this batch with its checksum: in the segments, and then in the
+        large files beside them, such as a journal."""
+        near = [self.last] * (self.last.offset <= offset and os.path.exists(self.last.file))
+        yield from (found := [*self._search(near, offset, producer)])
+        if not found:
+            yield from self._search(self._firsts(offset), offset, producer)
         for entry in self._entries():
             if entry.is_file() and entry.stat().st_size > PAGE_BYTES and entry.stat().st_blocks:
                 for hit in _hits(entry.path, producer, self.last_hit):
@@ -80,11 +80,20 @@ class Segments:
                                           (None, 0))
                     if spot and spot.offset == offset:
                         self.last_hit = hit
-                        yield checksum
+                        yield spot, checksum
+        if found:  # a move between disks has two folders
+            yield from self._search(self._firsts(offset), offset, producer)
 
-    def _search(self, starts: Iterable[Spot], offset: int, producer: bytes) -> Iterator[int]:
+    def _firsts(self, offset: int) -> Iterator[Spot]:
+        for files in self._files():
+            yield from [Spot(file, 0, 0) for file in files if int(file[-24:-4]) <= offset][-1:]
+
+    def _search(self, starts: Iterable[Spot], offset: int,
+                producer: bytes) -> Iterator[tuple[Spot, int]]:
         for start in starts:
             for spot, checksum in _batches(start.file, start.position):
                 if (spot.offset, spot.producer) == (offset, producer):
                     self.last = spot
-                    yield checksum
+                    yield spot, checksum
+                if spot.offset >= offset:
+                    break

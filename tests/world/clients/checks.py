@@ -1,7 +1,7 @@
 """The promises of guarantees.md, queues.md and security.md, as pure functions of a history."""
 from collections import Counter
 from collections.abc import Callable, Iterator
-from itertools import zip_longest
+from itertools import product, zip_longest
 
 from .findings import Finding
 from .history import (NO_OFFSET, Change, Changes, Commit, Group, Partition, Queue, Record,
@@ -204,6 +204,10 @@ def one_owner(group: Group) -> Findings:
         other = owners.setdefault((grant.partition, grant.epoch), grant.member)
         if other != grant.member:
             yield Finding("two-owners", f"group {group.name} gave {other} the same as {grant}")
+    for hold, grant in product(group.holds, group.grants):
+        if (grant.partition == hold.partition and grant.member != hold.member
+                and hold.since < grant.asked_at and grant.at < hold.until):
+            yield Finding("two-owners", f"group {group.name} gave {grant} during {hold}")
     for commit in group.commits:
         for grant in group.grants if commit.outcome == "done" else []:
             is_taken = (grant.partition == commit.partition and grant.member != commit.member

@@ -150,7 +150,8 @@ class Client:
 
     def call_all(self, broker: int, api: Api, bodies: list[bytes],
                  on_answer: Callable[[Reader], None], *, wait_s: float = 0,
-                 timeout_s: float = REQUEST_S, led: Partition | None = None) -> None:
+                 timeout_s: float = REQUEST_S, led: Partition | None = None,
+                 gap_s: float = 0) -> None:
         """Sends all requests before it reads an answer. The broker may hold one for `wait_s`. They
         are given up after `timeout_s` more, or when another broker leads the partition `led`."""
         due = time.monotonic() + wait_s
@@ -172,7 +173,9 @@ class Client:
                 self.connections[broker] = Connection(self.shared.brokers[broker], self.name)
             connection = self.connections[broker]
             self.count("requests", len(bodies))
-            for body in bodies:
+            for place, body in enumerate(bodies):
+                if place and gap_s:
+                    time.sleep(gap_s)
                 connection.send(api, body, on_silence)
             for _ in bodies:
                 on_answer(connection.receive(api, on_silence))

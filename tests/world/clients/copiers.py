@@ -42,9 +42,10 @@ class Heart(Member):
         if self.member_id:
             self.leave()
 
-    def take(self, assigned: list[int]) -> None:
+    def take(self, assigned: list[int], asked_at: float = 0) -> None:
         now, partitions = time.monotonic(), [self.jobs[index] for index in assigned]
-        self.group.grants += [Grant(self.member_id, self.epoch, index, now) for index in assigned]
+        self.group.grants += [Grant(self.member_id, self.epoch, index, now, asked_at)
+                              for index in assigned]
         self.seat = Seat(self.member_id, self.epoch, partitions)
         self.positions = dict.fromkeys(partitions, 0)
 

@@ -8,7 +8,7 @@ from struct import pack
 
 from . import errors
 from .client import GROUP, Client, Shared, only_error, partition_errors
-from .history import Commit, Grant, Group, Lookup, Outcome, Partition
+from .history import Commit, Grant, Group, Hold, Lookup, Outcome, Partition
 from .readers import consume
 from .wire import (NULL, Api, Reader, array, blob, compact_array, compact_numbers, compact_string,
                    numbers, string)
@@ -109,10 +109,11 @@ class Member(Client):
         reached = {(c.partition, c.offset) for c in self.group.commits if c.outcome == "done"}
         return all((p.index, p.committed_end) in reached or not p.committed_end for p in self.jobs)
 
-    def take(self, assigned: list[int]) -> None:
+    def take(self, assigned: list[int], asked_at: float = 0) -> None:
         """Goes on with these partitions. New ones begin at the group's offsets."""
         now, partitions = time.monotonic(), [self.jobs[index] for index in assigned]
-        self.group.grants += [Grant(self.member_id, self.epoch, index, now) for index in assigned]
+        self.group.grants += [Grant(self.member_id, self.epoch, index, now, asked_at)
+                              for index in assigned]
         self.count(f"assignments of {self.group.name}")
         self.positions = {p: offset for p, offset in self.positions.items() if p in partitions}
         if new := [p for p in partitions if p not in self.positions]:
@@ -125,6 +126,10 @@ class Member(Client):
         moved = {p: at for p, at in self.positions.items() if at != self.committed.get(p)}
         if not moved:
             return
+        if not self.commits:  # so that a later commit has old and new partitions
+            moved = dict([moved.popitem()])
+        elif self.takes_chance(0.7):  # as Java's consumer does
+            moved = dict(sorted(self.positions.items(), key=lambda it: it[0].index))
         self.commits += 1
         name, sent_at = f"{self.name}.{self.commits}", time.monotonic()
         body = (compact_string(self.group.name) + pack(">i", self.epoch)
@@ -213,6 +218,7 @@ def _join_result(answer: Reader) -> tuple[int, tuple[int, str, list[str]]]:
 
 class ConsumerMember(Member):
     is_known = False  # the coordinator has all fields of the heartbeat, so they are left out
+    held: dict[int, float] = {}  # since when, of the partitions that no heartbeat has given up
 
     def keep_membership(self) -> None:
         self.member_id = self.member_id or f"{self.name} {self.rng.getrandbits(32):08x}"
@@ -231,6 +237,8 @@ class ConsumerMember(Member):
 
     def _heartbeat(self) -> bool:
         """Returns whether the next heartbeat is due at once."""
+        asked_at, held = time.monotonic(), self.held if self.epoch else {}
+        self.held = {p.index: held[p.index] for p in self.positions if p.index in held}
         result = self.try_coordinator(self.key, CONSUMER_HEARTBEAT, self._body(self.epoch),
                                       heartbeat_result, FENCED)
         self.is_known = False
@@ -242,11 +250,15 @@ class ConsumerMember(Member):
             return False
         owned = sorted(p.index for p in self.positions)
         assigned = owned if assigned is None else assigned
+        self.group.holds += [Hold(self.member_id, *it, asked_at) for it in held.items()]
+        self.held = dict.fromkeys(assigned, time.monotonic()) | self.held
         had_epoch, self.epoch = self.epoch, epoch
         if not set(owned) <= set(assigned):
             self.commit()
+            if self.takes_chance(0.5):  # the next owner has to wait
+                self.dawdle(HEARTBEAT_MS / 1000 * self.rng.uniform(0, 1.5))
         if (epoch, assigned) != (had_epoch, owned):
-            self.take(assigned)
+            self.take(assigned, asked_at)
         self.is_known = assigned == owned
         return not self.is_known
 

@@ -128,6 +128,15 @@ class Grant(NamedTuple):
     epoch: int
     partition: int
     at: float
+    asked_at: float = 0
+
+
+class Hold(NamedTuple):
+    """A member had a partition, and the coordinator knew no better: it had not removed it."""
+    member: str
+    partition: int
+    since: float
+    until: float
 
 
 class Commit(NamedTuple):
@@ -156,6 +165,7 @@ class Group:
     commits: list[Commit] = field(default_factory=list)
     lookups: list[Lookup] = field(default_factory=list)
     is_classic: bool = False  # so all members have one generation
+    holds: list[Hold] = field(default_factory=list)  # with the protocol of KIP-848
 
 
 class Delivery(NamedTuple):

@@ -13,9 +13,9 @@ from clients import ClientPlan, Work, batches, checks, errors  # noqa: E402
 from clients.client import Client, Shared  # noqa: E402
 from clients.groups import JOIN_GROUP, SYNC_GROUP  # noqa: E402
 from clients.history import (NO_OFFSET, Attempt, Change, Changes, Commit,  # noqa: E402
-                             Delivery, End, Grant, Group, Login, Lookup, MetadataView, Partition,
-                             Queue, Read, Record, Right, Rights, Search, Table, Transaction,
-                             Verdict, Write)
+                             Delivery, End, Grant, Group, Hold, Login, Lookup, MetadataView,
+                             Partition, Queue, Read, Record, Right, Rights, Search, Table,
+                             Transaction, Verdict, Write)
 from clients.sessions import Session, Want  # noqa: E402
 from clients.transactions import Fenced, Transactor  # noqa: E402
 from plan import draw_usual  # noqa: E402
@@ -239,6 +239,13 @@ class Groups(unittest.TestCase):
         self.assertFalse(judge(2, commit(4), commit(6, "refused"), commit(7, epoch=3)))
         self.assertEqual(judge(1), {"two-owners"})
         self.assertEqual(judge(2, commit(6)), {"zombie"})
+
+    def test_partition_is_given_while_another_member_holds_it(self):
+        def judge(asked_at, at):
+            return rules(checks.one_owner(Group("g", [Grant("b", 2, 0, at, asked_at)],
+                                                holds=[Hold("a", 0, 1, 5)])))
+        self.assertFalse(judge(4, 6) | judge(0, 3))
+        self.assertEqual(judge(2, 3), {"two-owners"})
 
     def test_stale_generation_of_the_same_owner(self):
         def judge(is_classic, *commits):

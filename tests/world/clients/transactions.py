@@ -208,10 +208,12 @@ class Copier(Transactor):
         self.write(keys)
         if self.takes_chance(0.3):  # so that others meet an open transaction
             self.pause(self.rng.uniform(0, 0.5))
+        if self.takes_chance(0.04):  # its next request may begin another transaction
+            self.dawdle(TIMEOUT_MS / 1000 * self.rng.uniform(1, 1.5))
         if not self.send_offsets(positions):
             self.end(commits=False)
             return
-        if self.takes_chance(0.03):
+        if self.takes_chance(0.02):
             self.dawdle(TIMEOUT_MS / 1000 * self.rng.uniform(0.9, 1.3))
         if self.takes_chance(0.08):
             self._commit_as_zombie()

@@ -22,7 +22,7 @@ from .topics import Creator, Directory
 from .transactions import GROUP_NAME, Deserter
 from .watchers import Watcher
 from .wire import Address
-from .writers import Acks1Writer, BurstWriter, IdempotentWriter, KeyWriter
+from .writers import Acks1Writer, BurstWriter, IdempotentWriter, KeyWriter, PatientWriter
 
 KINDS = ("idempotent", "acks1", "transactions", "classic_group", "consumer_group", "queue",
          "compacted")
@@ -105,6 +105,7 @@ class Clients:
         shared, plan = self._shared, self._plan
         plain = self._add_topic("idempotent", plan.partitions, {})
         self._writers += [IdempotentWriter(shared, p, 0.2, is_timed=True) for p in plain]
+        self._writers += [PatientWriter(shared, p, 0.4, name="patient writer") for p in plain]
         if "acks1" in plan.kinds:
             self._writers += [Acks1Writer(shared, p)
                               for p in self._add_topic("acks1", plan.partitions, {})]

@@ -4,7 +4,7 @@ from struct import pack
 
 from . import batches, errors
 from .batches import Producer
-from .client import Client, Shared
+from .client import REQUEST_S, Client, Shared
 from .history import NO_OFFSET, Content, Partition, Write, placed
 from .wire import NULL, Api, Lost, Reader, compact_array, compact_blob, compact_string
 
@@ -16,12 +16,13 @@ IN_FLIGHT_MAX = 5
 BURST_PATIENCE_S = 10
 
 
-def produce_body(data: dict[Partition, bytes], acks: int, transactional_id: str = "") -> bytes:
+def produce_body(data: dict[Partition, bytes], acks: int, transactional_id: str = "",
+                 timeout_ms: int = PRODUCE_TIMEOUT_MS) -> bytes:
     topics = (compact_string(topic) + compact_array(
         pack(">i", p.index) + compact_blob(batch) for p, batch in data.items() if p.topic == topic)
         for topic in dict.fromkeys(p.topic for p in data))
     return ((compact_string(transactional_id) if transactional_id else NULL)
-            + pack(">hi", acks, PRODUCE_TIMEOUT_MS) + compact_array(topics))
+            + pack(">hi", acks, timeout_ms) + compact_array(topics))
 
 
 def produce_results(answer: Reader) -> dict[tuple[str, int], tuple[int, int]]:
@@ -45,6 +46,8 @@ def producer_result(answer: Reader) -> tuple[int, Producer]:
 
 
 class Writer(Client):
+    timeout_ms = PRODUCE_TIMEOUT_MS
+
     def __init__(self, shared: Shared, p: Partition, name: str = "writer") -> None:
         super().__init__(shared, f"{name} of {p}")
         self.p, self.number = p, 0
@@ -77,9 +80,11 @@ class Writer(Client):
             self.count(f"written to {p.topic}", len(records))
             self.failures = 0
 
-        try:
-            self.call_all(broker, PRODUCE, [produce_body({p: data}, acks) for _, data in waiting],
-                          on_answer, led=p if self.is_timed else None)
+        bodies = [produce_body({p: data}, acks, "", self.timeout_ms) for _, data in waiting]
+        try:  # with a gap, the next batch may arrive during a sync
+            self.call_all(broker, PRODUCE, bodies, on_answer, led=p if self.is_timed else None,
+                          timeout_s=REQUEST_S + (self.timeout_ms - PRODUCE_TIMEOUT_MS) / 1000,
+                          gap_s=self.rng.choice([0, 0.0001, 0.001]))
         except (Lost, Refused):
             if len(waiting) > 1:
                 self.disconnect(broker)  # the answers to the later batches are not read
@@ -153,6 +158,11 @@ class IdempotentWriter(Writer):
     def write(self, waiting: list[tuple[list[Content], bytes]]) -> None:
         while waiting:
             self.try_batches(waiting, ALL)
+
+
+class PatientWriter(IdempotentWriter):
+    """As real producers do, it waits for its answer also after another broker has begun to lead."""
+    timeout_ms = 10_000
 
 
 class KeyWriter(IdempotentWriter):
