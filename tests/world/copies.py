@@ -21,7 +21,7 @@ from clients.findings import Finding
 from clients.wire import Api, Connection, Lost, Reader, compact_array, compact_string
 from model import ROOT
 from nodes import BROKER_PORT, Cluster, Node, in_thread
-from segments import PRODUCER, Segments, Spot
+from segments import PRODUCER, Segments, Span, Spot, whole
 from story import Partition
 from unsynced import Unsynced
 
@@ -84,25 +84,38 @@ class Copies:
     def _was_damaged(self, node: int, since: float, at: float) -> bool:
         return complaints.was_damaged(self.plan, self.story, node, since, at)
 
+    def _disk_of(self, file: str) -> Unsynced:
+        host, number = map(int, file.removeprefix(f"{ROOT}/").split("/")[:2])
+        if (host, number) not in self.unsynced:
+            self.unsynced[host, number] = Unsynced(host, number)
+        return self.unsynced[host, number]
+
+    def _last_writes(self, file: str) -> list[Span]:
+        return self._disk_of(file).last_writes(os.stat(file).st_ino)
+
+    def _is_synced(self, spot: Spot) -> bool:
+        return self.plan.has_write_caching or not self._disk_of(spot.file).touches(
+            os.stat(spot.file).st_ino, spot.position, spot.position + spot.size)
+
+    def _holders(self, nodes: list[int], acked: Acked, wanted: int) -> list[int]:
+        """A whole journal takes long to search, so that comes last."""
+        found: list[int] = []
+        for spans_of, node in itertools.product((self._last_writes, whole), nodes):
+            files = self._files(self.cluster.nodes[node], acked.write.partition)
+            if len(found) < wanted and node not in found and any(
+                    checksum == acked.checksum and self._is_synced(spot) for spot, checksum
+                    in files.copies(acked.write.offset, acked.producer, spans_of)):
+                found.append(node)
+        return found
+
     def _has(self, node: Node, acked: Acked) -> bool:
-        copies = self._files(node, acked.write.partition).copies(acked.write.offset, acked.producer)
-        return any(checksum == acked.checksum and self._is_synced(node, spot)
-                   for spot, checksum in copies)
+        return bool(self._holders([node.id], acked, 1))
 
-    def _is_synced(self, node: Node, spot: Spot) -> bool:
-        if self.plan.has_write_caching:
-            return True
-        number = int(spot.file.removeprefix(f"{ROOT}/{node.at}/")[0])
-        if (node.at, number) not in self.unsynced:
-            self.unsynced[node.at, number] = Unsynced(node.at, number)
-        return not self.unsynced[node.at, number].touches(os.stat(spot.file).st_ino, spot.position,
-                                                          spot.position + spot.size)
-
-    def _copies(self, nodes: list[int], write: Write, producer: bytes) -> Iterator[int]:
-        for node in nodes:
-            files = self._files(self.cluster.nodes[node], write.partition)
-            for _, checksum in itertools.islice(files.copies(write.offset, producer), 1):
-                yield checksum
+    def _checksum(self, node: int, write: Write, producer: bytes) -> int:
+        """Returns that of the node's copy, or 0."""
+        files = self._files(self.cluster.nodes[node], write.partition)
+        return next((checksum for spans_of in (self._last_writes, whole)
+                     for _, checksum in files.copies(write.offset, producer, spans_of)), 0)
 
     def on_write(self, write: Write, batch: bytes) -> None:
         """Runs when the answer arrives. No time passes, so a follower cannot catch up meanwhile."""
@@ -112,11 +125,10 @@ class Copies:
         harmed = [n for n in nodes if self._was_damaged(n, write.sent_at, write.acked_at)]
         well = [n for n in nodes if n not in harmed]
         # A former leader may have the same batch at the same offset, with an older epoch.
-        copies = [*self._copies([write.broker] * (write.broker in well), write, producer)]
-        checksum = max(copies or self._copies(well, write, producer), default=0)
+        own = self._checksum(write.broker, write, producer) if write.broker in well else 0
+        checksum = own or max((self._checksum(n, write, producer) for n in well), default=0)
         acked = Acked(write, producer, checksum)
-        well.sort(key=lambda n: (n, write.partition) not in self.debts)  # the likely ones first
-        holders = [*itertools.islice((n for n in well if self._has(nodes[n], acked)), wanted)]
+        holders = self._holders(well, acked, wanted)
         if len(holders) + len(harmed) < wanted:
             self.too_few.append((write, holders))
         if not holders:

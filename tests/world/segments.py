@@ -1,15 +1,16 @@
 """Finds batches in a node's files. It knows Kafka's format, and nothing of the journal's."""
-import mmap
 import os
 import struct
 import zlib
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import NamedTuple
 
 FRAME = struct.Struct(">qiib")  # a batch's first offset, the size of its rest, epoch and version
 LENGTH_END = 12
 PRODUCER = slice(43, 61)  # its producer id, epoch, sequence and count, which no broker changes
 PAGE_BYTES = 4096
+
+Span = tuple[int, int]
 
 
 class Spot(NamedTuple):
@@ -34,11 +35,16 @@ def _batches(file: str, position: int) -> Iterator[tuple[Spot, int]]:
             position += LENGTH_END + size
 
 
-def _hits(file: str, wanted: bytes, start: int) -> Iterator[int]:
-    with open(file, "rb") as opened, mmap.mmap(opened.fileno(), 0, prot=mmap.PROT_READ) as data:
-        for position, end in (start - 1, len(data)), (0, start + len(wanted)):
-            while (position := data.find(wanted, position + 1, end)) >= 0:
-                yield position
+def whole(file: str) -> list[Span]:
+    return [(0, os.path.getsize(file))]
+
+
+def _hits(file: str, wanted: bytes, spans: Iterable[Span]) -> Iterator[int]:
+    with open(file, "rb", buffering=0) as opened:
+        for start, end in spans:
+            data, position = os.pread(opened.fileno(), end - start, start), -1
+            while (position := data.find(wanted, position + 1)) >= 0:
+                yield start + position
 
 
 class Segments:
@@ -47,7 +53,6 @@ class Segments:
     def __init__(self, log_dirs: list[str], partition: str) -> None:
         self.log_dirs, self.partition = log_dirs, partition
         self.last = Spot("", 0, 0)  # the next look is mostly for the batch after it
-        self.last_hit = 0
 
     def _entries(self) -> Iterator[os.DirEntry[str]]:
         for log_dir in filter(os.path.isdir, self.log_dirs):
@@ -66,20 +71,20 @@ class Segments:
         return {(spot.offset, checksum) for files in self._files() for file in files
                 for spot, checksum in _batches(file, 0)}
 
-    def copies(self, offset: int, producer: bytes) -> Iterator[tuple[Spot, int]]:
+    def copies(self, offset: int, producer: bytes,
+               spans_of: Callable[[str], list[Span]]) -> Iterator[tuple[Spot, int]]:
         """Yields each copy of this batch with its checksum: in the segments, and then in the
-        large files beside them, such as a journal."""
+        given spans of the large files beside them, such as a journal."""
         near = [self.last] * (self.last.offset <= offset and os.path.exists(self.last.file))
         yield from (found := [*self._search(near, offset, producer)])
         if not found:
             yield from self._search(self._firsts(offset), offset, producer)
         for entry in self._entries():
             if entry.is_file() and entry.stat().st_size > PAGE_BYTES and entry.stat().st_blocks:
-                for hit in _hits(entry.path, producer, self.last_hit):
+                for hit in _hits(entry.path, producer, spans_of(entry.path)):
                     spot, checksum = next(_batches(entry.path, max(hit - PRODUCER.start, 0)),
                                           (None, 0))
                     if spot and spot.offset == offset:
-                        self.last_hit = hit
                         yield spot, checksum
         if found:  # a move between disks has two folders
             yield from self._search(self._firsts(offset), offset, producer)
