@@ -276,7 +276,7 @@ def _draw_acts(rng: random.Random, has_released: bool, replicas: int, min_isr: i
     if has_released:  # it cannot be mended, so it meets only the harms that it handles well
         before = Drawing(rng, PLAIN)
         some, rest = (Act(kind, (before.step(kind, 0, 0),), 0) for kind in UPGRADES)
-        acts[:0] = [some, before.act(), rest]
+        acts[:0] = [some, before.act(names[-1]), rest]
     for kinds in ("clock",), ("power",) if has_write_caching else ("eio",):
         acts = [_one_at_most(act, kinds) for act in acts]
     numbers = iter(range(1, 1000))
