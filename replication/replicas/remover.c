@@ -6,6 +6,7 @@
 
 #include "proto/base/clock.h"
 #include "proto/base/logging.h"
+#include "proto/base/mutant.h"
 #include "replication/log/files/partition_metadata.h"
 #include "replication/replicas/replicas_internal.h"
 #include "replication/replicas/writer.h"
@@ -23,10 +24,19 @@ bool remover_has_time(const struct replicas *rs)
     return until_ms == 0 || clock_monotonic_ms() < until_ms;
 }
 
+/* A power cut must not bring the old name back, with some files gone. If the sync fails, the disk
+ * may be full, and only deleting helps. */
+static int folder_remove(struct log_dir *dir, const char *folder)
+{
+    if (atomic_exchange(&dir->has_retired, false))
+        (void)SYNC(RETIRED_NAMES, dir->fs->sync_dir(dir->fs->arg, dir->path));
+    return partition_folder_remove(dir->fs, folder);
+}
+
 static void removal_run(void *arg)
 {
     struct removal *r = arg;
-    int err = remover_has_time(r->dir->owner) ? partition_folder_remove(r->dir->fs, r->folder) : 0;
+    int err = remover_has_time(r->dir->owner) ? folder_remove(r->dir, r->folder) : 0;
     if (err != 0)
         LOG_WARN("could not delete a log folder",
                  "dir=%s error=\"%s\" next=\"it is deleted at the next start\"", r->folder,
@@ -46,6 +56,7 @@ void remover_add(struct replicas *rs, char *folder)
     FOR_EACH (dir, rs->dirs, rs->dirs_count)
         if (strcmp(dir->path, parent) == 0)
             r->dir = dir;
+    atomic_store(&r->dir->has_retired, true);
     if (atomic_load(&rs->loaded))
         work_queue_add(r->dir->remover, removal_run, r);
     else

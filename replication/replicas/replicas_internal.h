@@ -142,6 +142,7 @@ struct log_dir {
     atomic_uint chores;      /* enum chore: what the keeper was asked for */
     atomic_bool changed;     /* a replica was busy since the checkpoints were written */
     atomic_bool has_deleted; /* a log has deleted segments, whose files are still there */
+    atomic_bool has_retired; /* the remover has to sync a folder's new name */
     atomic_int overdue_loans;
     atomic_bool compacts; /* its cleaner has work */
     struct outage outage;

@@ -219,6 +219,13 @@ def lose_all(folder: Path, changes: bytes, kept: Path) -> None:
            kept, _take_back_all)
 
 
+def lose_folders(folder: Path, changes: bytes, kept: Path) -> None:
+    """The cut that takes back only what was done to the names of the partitions' folders."""
+    lost = _lost_by_folder(list(parse(changes)),
+                           lambda change: Path(change.paths()[0]).parent.name == "data")
+    _apply(folder, unsynced(parse(changes)), lost, kept, lambda fd, writes: None)
+
+
 def lose_bytes(folder: Path, changes: bytes, kept: Path) -> None:
     """The cut that leaves all names, and the least of the files."""
     _apply(folder, unsynced(parse(changes)), [], kept, _take_back_all)

@@ -128,6 +128,18 @@ def test_a_deleted_topic_comes_back_and_stays(cluster, way):
     assert values(cluster) == [*VALUES, "later"]
 
 
+@pytest.mark.parametrize("settings", [{"deleted_topic_retention_ms": 0}])
+def test_a_removed_replica_does_not_return_without_its_files(cluster):
+    cluster.stop(1)
+    cluster.start(1)
+    run(cluster, "topic", "delete", "t", "--yes")
+    while [*cluster.dir.glob("1/*/data/t-0*/*.log")]:
+        time.sleep(0.0005)
+    cluster.kill(1)
+    cut(1, power.lose_folders)
+    assert not [*cluster.dir.glob("1/*/data/t-0")]
+
+
 @pytest.mark.parametrize("settings", [{"deleted_topic_retention_ms": 3_600_000}])
 def test_an_empty_deleted_topic_comes_back(cluster):
     cluster.create_on("empty", [1])
