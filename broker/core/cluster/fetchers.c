@@ -193,7 +193,7 @@ static void outcome_note(struct lane *p, int err, enum error_code code) ON(NET)
         if (p->failing)
             troubles_clear(t, TROUBLE_FETCH, p->node_id, NULL);
         p->failing = false;
-    } else if (err != -ECANCELED && p->client != NULL) {
+    } else if (err != -ECANCELED && p->client != NULL && fetcher_follows_any(p->fetcher)) {
         char address[280];
         p->failing = true;
         client_address(p->client, address, sizeof(address));
