@@ -47,6 +47,7 @@
 static void conn_read_turn(struct conn *c) ON(NET);
 static void conn_write(struct conn *c) ON(NET);
 static void move_when_quiet(struct conn *c);
+static bool is_for_clients(const struct conn *c);
 
 static void reading_set(struct conn *c, bool on)
 {
@@ -93,7 +94,7 @@ static void silent_close(void *arg)
     thread_assert(&NET);
     struct net_thread *thread = arg;
     LIST_FOR_EACH (c, &thread->conns, struct conn, link)
-        if (c->frame != NULL && c->reading && ++c->silent > SILENT_LOOKS_MAX)
+        if (is_for_clients(c) && c->frame != NULL && c->reading && ++c->silent > SILENT_LOOKS_MAX)
             conn_close(c, "it stopped sending in the middle of a request, and other requests wait "
                           "for memory");
 }
@@ -109,8 +110,7 @@ static void memory_look(struct conns *all)
         return;
     const struct net *net = all->parts.net;
     for (int i = 0; i < net->count; i++)
-        if (&net->threads[i] != net_control_thread(net))
-            net_call(&net->threads[i], silent_close, &net->threads[i]);
+        net_call(&net->threads[i], silent_close, &net->threads[i]);
 }
 
 /* Runs after a connection has waited for request memory. */
@@ -219,7 +219,7 @@ struct slice conn_address(const struct conn *c)
  * there: they would cut off brokers, and clients may be waiting for what those brokers send. */
 static bool is_for_clients(const struct conn *c)
 {
-    return c->thread != net_control_thread(c->all->parts.net);
+    return !listener_is_controller(c->listener);
 }
 
 static bool is_of_client(const struct conn *c)
@@ -391,6 +391,8 @@ bool conn_may_be_of_kcat(const struct conn *c)
 
 static struct net_thread *thread_of(const struct conn *c)
 {
+    if (c->left_control)
+        return net_data_thread(c->all->parts.net, c->turn);
     bool sends_aside = output_size(&c->output) > 0 && net_is_side(c->all->parts.net, c->thread);
     bool aside = c->put_off != NULL || (c->side_until_ms != 0 && is_of_client(c) &&
                                         (sends_aside || clock_monotonic_ms() < c->side_until_ms));
@@ -486,12 +488,8 @@ static void gone_look(evutil_socket_t fd, short what, void *arg)
         conn_close(c, NULL);
 }
 
-void conn_note_large(struct conn *c, struct request *req)
+static void put_off(struct conn *c, struct request *req) ON(NET)
 {
-    if (is_of_client(c) && login_is_over(c->login))
-        c->side_until_ms = clock_monotonic_ms() + SIDE_MS;
-    if (!conn_shares_thread(c))
-        return;
     c->put_off = req;
     reading_set(c, false);
     bool waits = has_begun_requests(c); /* maybe for long */
@@ -504,6 +502,23 @@ void conn_note_large(struct conn *c, struct request *req)
     } else {
         move_when_quiet(c);
     }
+}
+
+void conn_note_large(struct conn *c, struct request *req)
+{
+    if (is_of_client(c) && login_is_over(c->login))
+        c->side_until_ms = clock_monotonic_ms() + SIDE_MS;
+    if (conn_shares_thread(c))
+        put_off(c, req);
+}
+
+bool conn_leave_control(struct conn *c, struct request *req)
+{
+    if (c->thread != net_control_thread(c->all->parts.net))
+        return false;
+    c->left_control = true;
+    put_off(c, req);
+    return true;
 }
 
 void conns_spread(struct net_thread *thread)

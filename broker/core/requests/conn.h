@@ -120,8 +120,9 @@ struct conn {
 
     struct list requests; /* in order of arrival */
     int in_flight;
-    struct request *put_off; /* the last request, if it waits for the move to a side thread */
+    struct request *put_off; /* the last request, if it waits for the move to another thread */
     int64_t side_until_ms;   /* it belongs on a side thread until then; 0: it never did */
+    bool left_control;       /* of the CONTROLLER listener, but it belongs on a data thread */
     int roles_awaited; /* requests that wait for a role; later requests must wait behind them */
     struct sequence_gaps gaps;
     bool scanning; /* a scan for one of its requests is under way (scans.h) */
@@ -183,6 +184,8 @@ void conns_spread(struct net_thread *thread) ON(NET);
 bool conn_shares_thread(const struct conn *c) ON(NET);
 /* Notes a large request. On a data thread it is put off, and dispatched again after the move. */
 void conn_note_large(struct conn *c, struct request *req) ON(NET);
+/* On the control thread the request is put off in the same way, and true is returned. */
+bool conn_leave_control(struct conn *c, struct request *req) ON(NET);
 /* Closes the user's connections that are between two threads, when they arrive. Call it before a
  * pass over all threads, which would miss them. Any thread. */
 void conns_bar(struct conns *all, struct slice user);

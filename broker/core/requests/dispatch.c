@@ -224,6 +224,12 @@ static bool decode(struct request *req, struct wire_reader *reader)
     return true;
 }
 
+/* Any other request may wait for a replica, and so for a disk. No heartbeat would be answered. */
+static bool is_for_control(int16_t key)
+{
+    return key == API_BROKER_HELLO || key == API_SUBMIT_COMMANDS || key == API_API_VERSIONS;
+}
+
 void dispatch(struct request *req)
 {
     struct wire_reader reader;
@@ -250,7 +256,8 @@ void dispatch(struct request *req)
             refuse_unknown(req);
         return;
     }
-    if (!decode(req, &reader))
+    if ((!is_for_control(req->header.api_key) && conn_leave_control(req->conn, req)) ||
+        !decode(req, &reader))
         return;
     atomic_store_explicit(&req->conn->of_broker, is_of_broker(req), memory_order_relaxed);
     atomic_store_explicit(&req->conn->administers, handler_administers(req->handler),

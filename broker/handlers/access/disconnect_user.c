@@ -11,6 +11,7 @@
 #include "broker/core/access/principal.h"
 #include "broker/core/requests/catch_up.h"
 #include "broker/core/requests/login.h"
+#include "broker/core/requests/server.h"
 #include "broker/handlers/access/user_tokens.h"
 #include "broker/node.h"
 #include "broker/web_port.h"
@@ -59,7 +60,7 @@ static void thread_close(void *arg)
     const struct closing *all = part->all;
     LIST_FOR_EACH (c, &part->thread->conns, struct conn, link) {
         login_bar(c->login, all->user);
-        if (c == all->req->conn || c->principal->node >= 0 ||
+        if (c == all->req->conn || c->principal->node >= 0 || listener_is_controller(c->listener) ||
             !slice_equals_text(all->user, c->principal->name))
             continue;
         part->closed++;
@@ -77,8 +78,6 @@ static struct closing *close_here(struct request *req, struct slice user, int32_
     conns_bar(req->conn->all, user);
     web_port_disconnect(req->node->web_port, user);
     for (int i = 0; i < net->count; i++) {
-        if (&net->threads[i] == net_control_thread(net))
-            continue;
         struct closing_part *part = part_new(all);
         part->thread = &net->threads[i];
         net_call(part->thread, thread_close, part);

@@ -18,7 +18,7 @@ struct queue_stats {
 static bool is_broker(const struct conn *c)
 {
     const struct config *config = c->all->parts.config;
-    if (c->principal->node >= 0)
+    if (c->principal->node >= 0 || listener_is_controller(c->listener))
         return true;
     if (c->login != NULL ||
         (c->tls != NULL && config->controller.security_protocol == SECURITY_SSL))
@@ -72,8 +72,7 @@ void figures_fill_clients(struct request *req)
     struct queue_stats all = {.arena = &req->arena};
     for (int i = 0; i < net->count; i++) {
         all.thread = &net->threads[i];
-        if (all.thread != net_control_thread(net))
-            net_call_wait(all.thread, count_thread, &all);
+        net_call_wait(all.thread, count_thread, &all);
     }
     out->clients = inspect_broker_client_array(&req->arena, (int32_t)all.clients.count);
     MAP_FOR_EACH (entry, &all.clients)

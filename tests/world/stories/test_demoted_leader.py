@@ -6,7 +6,7 @@ import pytest
 from judge import ONE_HARM_S
 from millrace_cluster import until
 from model import HANGS_IN_CHANGES, HANGS_IN_SYNCS, HANGS_NEVER, MODEL, MS
-from raw import api
+from raw import api, wire
 from raw.records import batch, batches
 
 
@@ -75,6 +75,22 @@ def test_a_stop_meanwhile_does_not_flood_the_metadata(make_cluster):
     leader, _, _ = begin_handover(cluster, "deaf", 3)
     cluster.stop(leader)
     assert cluster.log(leader).count("has not fetched all in time") <= 1
+
+
+def test_a_frozen_disk_of_the_controller_stops_no_heartbeats(make_cluster):
+    cluster = make_cluster(3, auto_balance="false")
+    first, second, controller = roles(cluster)
+    cluster.create_on("frozen", [controller], min_insync_replicas="1")
+    cluster.create_on("t", [first, second], min_insync_replicas="1")
+    cluster.disk(controller).hangs = HANGS_IN_CHANGES
+    with (cluster.connect(controller) as writer,
+          wire.Connection(cluster.quorum_address(controller), timeout_s=ONE_HARM_S) as node):
+        writer.send(wire.PRODUCE, 7, api.produce_body("frozen", batch([b"x" * 500_000])))
+        time.sleep(0.1)
+        with pytest.raises(TimeoutError):
+            api.describe_log_dirs(node)
+        cluster.write("t", [b"meanwhile"])
+    assert "lease" not in cluster.log(first) + cluster.log(second)
 
 
 @pytest.mark.parametrize("other_folder", [HANGS_NEVER, HANGS_IN_SYNCS], ids=["works", "hangs"])
