@@ -51,7 +51,7 @@ void net_free(struct net *net);
 
 /* Connections of clients and followers are spread over the data threads by their number. If the
  * number of threads changes, a connection may move to another one. The control thread serves only
- * heartbeats and commands for the quorum, in both directions. They must not wait behind data.
+ * heartbeats, commands, and questions about the quorum. Heartbeats must not wait behind data.
  * Otherwise the busiest broker would be replaced, and the next one would become the busiest. */
 struct net_thread *net_data_thread(const struct net *net, size_t turn);
 struct net_thread *net_control_thread(const struct net *net);

@@ -224,10 +224,13 @@ static bool decode(struct request *req, struct wire_reader *reader)
     return true;
 }
 
-/* Any other request may wait for a replica, and so for a disk. No heartbeat would be answered. */
+/* Heartbeats, and what an operator asks a node whose data threads hang. Any other request may wait
+ * for a replica, and so for a disk, and no heartbeat would be answered meanwhile. */
 static bool is_for_control(int16_t key)
 {
-    return key == API_BROKER_HELLO || key == API_SUBMIT_COMMANDS || key == API_API_VERSIONS;
+    return key == API_BROKER_HELLO || key == API_SUBMIT_COMMANDS || key == API_API_VERSIONS ||
+           key == API_AWAIT_IMAGE || key == API_METADATA || key == API_DESCRIBE_QUORUM ||
+           key == API_CLUSTER_STATUS || key == API_DRAIN_BROKER;
 }
 
 void dispatch(struct request *req)
