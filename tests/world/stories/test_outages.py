@@ -7,7 +7,7 @@ import subprocess
 import time
 
 import pytest
-from commands import command, run_at, run_program
+from commands import BINARY, command, run_at, run_program
 from millrace_cluster import until
 from raw import groups
 from tiers import Tier, tier_settings
@@ -175,6 +175,16 @@ def test_a_backup_of_the_cluster_and_its_restore_stay(cluster, way):
     cut(1, way)
     cluster.start(1)
     assert values(cluster) == VALUES
+
+
+@pytest.mark.parametrize("syncs", range(1, 13))
+def test_a_backup_stays_that_was_killed_at_first(cluster, syncs):
+    with subprocess.Popen([BINARY, "backup", "create", VAULT, "-b", cluster.address(1)]):
+        for _ in range(syncs):
+            model.await_sync(OPERATOR_HOST, 10)
+    run(cluster, "backup", "create", VAULT)
+    cut(OPERATOR_HOST, power.lose_all)
+    offline("backup", "verify", VAULT)
 
 
 @EACH_WAY

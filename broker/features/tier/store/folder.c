@@ -136,8 +136,13 @@ static int write_parts(struct folder *f, const struct store_call *call, const ch
     if (err == 0)
         err = SYNC(OBJECT, fs_real.sync(NULL, file));
     fs_real.uncache(NULL, file, 0, 0);
-    if (!atomic_exchange(&f->tidied, true) && fstat(file.fd, &st) == 0)
-        tidy(f, call->key, st.st_mtime);
+    if (err == 0 && !atomic_load(&f->tidied)) {
+        /* A killed process may have left folders and objects whose names are not synced. */
+        err = SYNC(EARLIER_OBJECTS, syncfs(file.fd)) != 0 ? -errno : 0;
+        if (fstat(file.fd, &st) == 0)
+            tidy(f, call->key, st.st_mtime);
+        atomic_store(&f->tidied, err == 0);
+    }
     fs_real.close(NULL, file);
     return err;
 }
