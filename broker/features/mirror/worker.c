@@ -83,12 +83,14 @@ static bool copies_groups(const struct image_resource *mirror)
            !slice_equals_text(mirror_setting(mirror, MIRROR_IS_PAUSED), "true");
 }
 
-/* A group that has arrived needs its entry no more. If it leaves again, it is copied again. */
+/* A group that has arrived needs its entry no more, nor does one that has another coordinator. If
+ * it leaves again, it is copied again. */
 static void arrivals_forget(struct mirror_workers *c, const struct gate_group *groups, size_t count)
 {
     const struct mirror_task *task = &c->offsets.task;
     FOR_EACH (g, groups, count) {
-        if (!g->open || offsets_may_be_there(c->parts, task->img, task->name, g->id, false))
+        if (task->img->slots[image_slot_of(g->id)].node_id == c->parts->self->id &&
+            (!g->open || offsets_may_be_there(c->parts, task->img, task->name, g->id, false)))
             continue;
         mutex_lock(&c->lock);
         gate_forget(&c->gate, g->id);

@@ -227,3 +227,23 @@ def test_a_group_that_never_commits_joins_again_although_the_source_has_its_name
     time.sleep(35)  # the gate forgets whom it has let in
     assert join(west, "connect", 5, kind="connect")
     assert not join(west, "only in east", 5, kind="connect")
+
+
+def test_a_former_coordinator_does_not_let_a_group_in_when_it_returns(request):
+    east, west = following(request, nodes=(1, 3)).pair.sites
+    assert join(east, "moving", 5)
+
+    def knock():
+        """Returns the coordinator, which must hold the group."""
+        errors = {}
+        for node in west.cluster.well():
+            with Connection(west.cluster.brokers([node])) as conn:
+                errors[west.cluster.nodes[node]] = groups.join_group(conn, "moving").error
+        assert set(errors.values()) <= {14, 16}
+        return next(node for node, error in errors.items() if error == 14)
+
+    for _ in range(4):
+        with west.harms.doing("stop", knock()):
+            time.sleep(2)
+            knock()
+        time.sleep(5)

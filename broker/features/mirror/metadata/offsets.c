@@ -342,7 +342,9 @@ static void group_compare(struct round *r, struct found *g)
     struct committed_offset *rows;
     int count;
     int32_t size = 0;
-    if (g->offsets == NULL || !is_chosen(r, g->id))
+    if (!is_chosen(r, g->id))
+        g->offsets = NULL;
+    if (g->offsets == NULL)
         return;
     if (quorum_read_offsets(task->parts->quorum, g->id, &task->arena, &rows, &count) < 0) {
         g->offsets = NULL;
@@ -582,9 +584,12 @@ static void group_write(struct round *r, struct found *g, const struct progress 
 
 /* Returns why the group has to wait, or NULL. A source that does not answer holds up only the
  * groups that are known to come from there. `g` is NULL if the source has not spoken of it. */
-static const char *wait_reason(struct mirror_task *task, const struct gate_group *waiting,
+static const char *wait_reason(const struct round *r, const struct gate_group *waiting,
                                const struct found *g)
 {
+    const struct mirror_task *task = r->task;
+    if (!is_chosen(r, waiting->id))
+        return "its coordinator changes";
     if (waiting->held != NULL)
         return waiting->held;
     if (g == NULL || g->offsets == NULL)
@@ -607,7 +612,7 @@ static void gate_decide(struct round *r, struct gate_group *waiting, size_t coun
         if (g->waiting != NULL && (found[g->waiting - waiting] == NULL || g->has_members))
             found[g->waiting - waiting] = g;
     for (size_t i = 0; i < count; i++) {
-        const char *reason = waiting[i].open ? NULL : wait_reason(r->task, &waiting[i], found[i]);
+        const char *reason = waiting[i].open ? NULL : wait_reason(r, &waiting[i], found[i]);
         waiting[i].open = reason == NULL;
         if (reason != NULL)
             task_note(r->task, "Group " SLICE_FMT " waits to join here, because %s.",
