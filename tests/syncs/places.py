@@ -69,7 +69,7 @@ def check_stories(program: str, *places: str) -> Iterator[str]:
         if done.returncode == SKIPPED:
             sys.exit(SKIPPED)
         print(place, *re.findall(r"^E  .*", done.stdout, re.MULTILINE)[:1], flush=True)
-        if not re.search(r"^1 failed", done.stdout, re.MULTILINE):
+        if not re.search(r"^1 (failed|passed, 1 error)", done.stdout, re.MULTILINE):
             yield f"its story does not notice that {place} is left out:\n{done.stdout}{done.stderr}"
 
 
