@@ -7,6 +7,7 @@ from ctests import Test
 TESTS = pathlib.Path(__file__).resolve().parents[1]
 TIMEOUT_S = 7200
 MOVING = "cluster/run -q test_moving.py test_mirror.py"
+MUTANTS = "{gcc}/tests/world/millrace_mutants"
 # name: (for how many usual tests it counts, its command in tests/)
 LONG = {
     # Other software.
@@ -43,6 +44,10 @@ LONG = {
        for stop, order in (("killed", 123), ("stopped", 231))},
     "harms_all": (1, "harms/run --jobs 3"),
     "upgrade_long": (1, "MILLRACE_ROUNDS=1 upgrade/run -q test_closing.py test_upgrade.py"),
+    # Tests of the tests.
+    "world_mutants": (1, f"MILLRACE_MUTANTS={MUTANTS} world/selftests/run -q test_mutants.py"),
+    "world_release": (1, "world/selftests/run -q test_release.py"),
+    "syncs_stories": (1, f"python3 -B syncs/places.py stories {MUTANTS}"),
     # More rounds.
     **{f"cluster_{name}_long": (1, f"MILLRACE_ROUNDS=10 cluster/run -q test_{name}.py")
        for name in ("coordinators", "rolling", "strangers")},

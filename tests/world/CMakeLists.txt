@@ -20,8 +20,6 @@ add_test(NAME world_clients_checks COMMAND ${Python3_EXECUTABLE} -B -m clients.s
 set(HERE ${CMAKE_CURRENT_SOURCE_DIR})
 add_test(NAME world_selftests COMMAND ${HERE}/selftests/run -q --ignore test_mutants.py
          --ignore test_release.py)
-add_test(NAME world_release COMMAND ${HERE}/selftests/run -q test_release.py)
-add_test(NAME world_mutants COMMAND ${HERE}/selftests/run -q test_mutants.py)
 # Seeds never wait, so they get all cores and have them alone. Together they may take five minutes.
 cmake_host_system_information(RESULT CORES QUERY NUMBER_OF_LOGICAL_CORES)
 set(SEEDS ${HERE}/run --jobs ${CORES})
@@ -40,7 +38,5 @@ foreach(file ${STORY_FILES})
 endforeach()
 set(VARIABLES MILLRACE=$<TARGET_FILE:millrace> MILLRACE_MUTANTS=$<TARGET_FILE:millrace_mutants>
               MILLRACE_BUILD_DIR=${CMAKE_BINARY_DIR}/clients)
-set_tests_properties(world_clients_checks world_selftests world_mutants world_release ${SEEDED}
-  ${STORIES}
+set_tests_properties(world_clients_checks world_selftests ${SEEDED} ${STORIES}
   PROPERTIES LABELS world TIMEOUT 1800 SKIP_RETURN_CODE 77 ENVIRONMENT "${VARIABLES}")
-set_tests_properties(world_mutants world_release PROPERTIES LABELS "world;long") # they test tests
