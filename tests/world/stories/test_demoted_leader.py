@@ -78,7 +78,7 @@ def test_a_stop_meanwhile_does_not_flood_the_metadata(make_cluster):
 
 
 def test_a_frozen_disk_of_the_controller_stops_no_heartbeats(make_cluster):
-    cluster = make_cluster(3, auto_balance="false")
+    cluster = make_cluster(3, auto_balance="false", num_network_threads=1)
     first, second, controller = roles(cluster)
     cluster.create_on("frozen", [controller], min_insync_replicas="1")
     cluster.create_on("t", [first, second], min_insync_replicas="1")
@@ -87,9 +87,11 @@ def test_a_frozen_disk_of_the_controller_stops_no_heartbeats(make_cluster):
           wire.Connection(cluster.quorum_address(controller), timeout_s=ONE_HARM_S) as node):
         writer.send(wire.PRODUCE, 7, api.produce_body("frozen", batch([b"x" * 500_000])))
         time.sleep(0.1)
+        assert first in api.metadata(node, []).brokers  # an operator still gets answers
         with pytest.raises(TimeoutError):
             api.describe_log_dirs(node)
-        cluster.write("t", [b"meanwhile"])
+    with cluster.connect(first) as conn:
+        assert api.produce(conn, "t", batch([b"meanwhile"])).error == 0
     assert "lease" not in cluster.log(first) + cluster.log(second)
 
 
