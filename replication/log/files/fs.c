@@ -444,6 +444,14 @@ int fs_replace_text(const struct fs *fs, const char *path, const char *text)
     return replace(fs, path, text, false);
 }
 
+static int refuse_any(void *arg, const char *name)
+{
+    (void)arg, (void)name;
+    return -ENOTEMPTY;
+}
+
+/* An empty folder may be one that a killed process has just made. But if somebody else has made it,
+ * the folder above may be closed to us, or on a file system that has no syncs. */
 int fs_make_path(const char *dir, unsigned mode)
 {
     char path[FS_PATH_MAX], parent[FS_PATH_MAX];
@@ -452,10 +460,13 @@ int fs_make_path(const char *dir, unsigned mode)
         size += 1 + strcspn(dir + size + 1, "/");
         snprintf(path, sizeof(path), "%.*s", (int)size, dir);
         fs_folder_of(path, parent);
-        if (mkdir(path, mode) == 0)
+        bool made = mkdir(path, mode) == 0;
+        if (!made && errno != EEXIST)
+            return -errno;
+        if (made || fs_real.list(NULL, path, refuse_any, NULL) == 0)
             err = SYNC(NEW_FOLDER, fs_real.sync_dir(NULL, parent));
-        else if (errno != EEXIST)
-            err = -errno;
+        if (!made && (err == -EACCES || err == -EINVAL))
+            err = 0;
     }
     return err;
 }

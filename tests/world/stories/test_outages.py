@@ -107,6 +107,24 @@ def test_a_node_that_has_just_formed_its_cluster_keeps_it(make_cluster, way):
     assert values(cluster) == ["first"]
 
 
+def test_a_node_keeps_the_folder_that_a_killed_start_has_made(make_cluster):
+    cluster = make_cluster(0)
+    cluster.disk(1).notes_changes = True
+    model.disk_folder(1, 0).mkdir(parents=True, exist_ok=True)
+    model.recount(model.disk_folder(1, 0))
+    cluster.disk(1).hangs = model.HANGS_IN_SYNCS
+    cluster.voters = [1]
+    cluster.start_only(1)
+    until(cluster.data(1).exists)
+    cluster.kill(1)
+    cluster.disk(1).hangs = model.HANGS_NEVER
+    cluster.start(1)
+    cluster.create_on("t", [1])
+    cluster.write("t", [b"first"])
+    outage(cluster, power.lose_all)
+    assert values(cluster) == ["first"]
+
+
 def test_a_crash_after_a_clean_start_does_not_look_like_a_clean_stop(cluster):
     cluster.stop(1)
     cluster.start(1)
