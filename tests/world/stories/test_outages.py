@@ -220,7 +220,7 @@ def test_a_backup_of_a_node_and_its_restore_stay(cluster, way):
 def test_what_a_restore_has_cut_off_stays_away(cluster, way):
     """The transaction is newer than the backup's metadata, because the backup's disk hangs."""
     cluster.write("t", [b"before"])
-    VAULT.mkdir(parents=True)
+    (VAULT / "lost+found").mkdir(parents=True)  # an empty folder is synced before the metadata
     cluster.disk(OPERATOR_HOST).hangs = model.HANGS_IN_SYNCS
     backup = subprocess.Popen([cluster.binary, "backup", file_of(cluster), VAULT])
     model.await_sync(OPERATOR_HOST, 5)
