@@ -430,10 +430,7 @@ static const char SERVER_HELP[] =
 
 #define MANY INT16_MAX
 /* A title in `millrace --help`. */
-#define HEADING(text)                                                                              \
-    {                                                                                              \
-        "_", NULL, "", 0, 0, NULL, text, NULL, LOCAL                                               \
-    }
+#define HEADING(text) {"_", NULL, "", 0, 0, NULL, text, NULL, LOCAL}
 
 /* A second row of the same command, of the kind ON_NODE, is its form with a node's file. */
 const struct cli_command COMMAND_TABLE[] = {

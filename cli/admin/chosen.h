@@ -9,7 +9,7 @@ struct chosen {
     struct chosen_partition {
         struct slice topic;
         const struct metadata_partition *p;
-    } * items;
+    } *items;
     size_t count;
 };
 

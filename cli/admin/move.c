@@ -21,7 +21,7 @@ struct moves {
     struct move {
         const struct chosen_partition *chosen;
         const struct list_partition_reassignments_partition *p;
-    } * items;
+    } *items;
     size_t count;
     size_t others; /* moves of partitions that are not chosen */
 };

@@ -11,7 +11,7 @@ struct move_plan {
         int32_t *replicas;      /* the first is the preferred leader */
         int32_t count;          /* -1: cancel the partition's move */
         struct slice *log_dirs; /* one for each replica, "any" for no wish; or NULL */
-    } * targets;                /* one for each chosen partition */
+    } *targets;                 /* one for each chosen partition */
     bool keeps_factor;          /* the cluster shall refuse a change of the number of replicas */
 };
 

@@ -166,7 +166,7 @@ static int partitions_add(struct consumer *c, const struct metadata_response *m)
             wanted = wanted && (part->partition != place->partition ||
                                 !slice_equal(part->topic, place->topic));
         if (wanted)
-            places[new ++] = *place;
+            places[new++] = *place;
     }
     if (new > 0 && offsets_resolve(&c->call->cluster, places, new, c->start, c->reader.isolation))
         return STATUS_REFUSED;

@@ -76,7 +76,7 @@ int call_number(const struct tool_call *t, const char *name, int64_t min, int64_
 struct pairs {
     struct pair {
         struct slice key, value; /* each has a NUL behind it */
-    } * items;
+    } *items;
     int32_t count;
 };
 

@@ -65,7 +65,7 @@ enum error_code apply_create_acls(struct apply *a, const struct change_acls *c)
     struct change_acls new = those_that_are(a, c, false);
     if (count + new.acls_count > ACLS_MAX)
         return apply_refuse(a->reason, ERR_POLICY_VIOLATION, "More than %d ACLs", ACLS_MAX);
-    apply_put_rows(a, TABLE_acls, new.acls, (size_t) new.acls_count);
+    apply_put_rows(a, TABLE_acls, new.acls, (size_t)new.acls_count);
     return ERR_NONE;
 }
 

@@ -24,7 +24,7 @@
         first_##n wins second_##n ? first_##n : second_##n;                                        \
     })
 
-#define CONTAINER_OF(ptr, type, member) ((type *)((char *)(ptr)-offsetof(type, member)))
+#define CONTAINER_OF(ptr, type, member) ((type *)((char *)(ptr) - offsetof(type, member)))
 
 /* Stops the process with a log line if the program's own state is wrong. Never use it for bytes
  * from the network or a disk: those are errors. */

@@ -11,11 +11,8 @@
 
 /* The texts that are recorded: all but `text`. In the order of the table's columns. */
 #define EVENTS_ROW_TEXTS(row)                                                                      \
-    {                                                                                              \
-        &(row)->kind, &(row)->resource, &(row)->subject, &(row)->old_value, &(row)->new_value,     \
-            &(row)->details, &(row)->reason, &(row)->principal, &(row)->address,                   \
-            &(row)->partitions                                                                     \
-    }
+    {&(row)->kind,    &(row)->resource, &(row)->subject,   &(row)->old_value, &(row)->new_value,   \
+     &(row)->details, &(row)->reason,   &(row)->principal, &(row)->address,   &(row)->partitions}
 
 struct events_row events_row_copy(struct arena *arena, const struct events_row *row);
 /* Returns the event as one sentence, in the arena. */

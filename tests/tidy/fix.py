@@ -82,7 +82,7 @@ def main():
             with open(path, "w", encoding="utf-8") as f:
                 f.write("\n".join(lines))
         if path.endswith((".c", ".h")):
-            subprocess.run(["clang-format-14", "-i", path], check=True)
+            subprocess.run(["clang-format-22", "-i", path], check=True)
     subprocess.run([sys.executable, "tests/tidy/config_table.py", "--write"], check=True)
     for script in ("needs_table.py", "state_table.py", "reference_tables.py"):
         subprocess.run([sys.executable, "-B", f"tests/tidy/{script}", "--write"], check=True)

@@ -595,18 +595,10 @@ def python_tool(name):
     return os.path.join(os.path.dirname(made.stdout), name)
 
 
-def on_debian_12():
-    with open("/etc/os-release", encoding="utf-8") as f:
-        return "VERSION_CODENAME=bookworm\n" in f.readlines()
-
-
 @check
 def c_format(tree):
-    """Clean under the clang-format of Debian 12; others differ in details."""
-    if shutil.which("clang-format-14") is None and not on_debian_12():
-        print("c_format is left out: no clang-format-14 on this system")
-        return
-    yield from run_tool(tree, "clang-format-14", ["--dry-run", "-Werror", "--style=file"],
+    """Clean under clang-format 22; other versions differ in details."""
+    yield from run_tool(tree, "clang-format-22", ["--dry-run", "-Werror", "--style=file"],
                         tree.c_files(), r"(.+?):(\d+):\d+: error: (.*)")
 
 

@@ -20,7 +20,7 @@ bool streams_enabled(const struct image *img)
 static struct consumer_event configure(struct streams_group *g, const struct kind_event *e)
 {
     const struct config *c = e->gs->parts.config;
-#define NUMBER(name) (int32_t) config_group_number(c, e->img, e->id, name)
+#define NUMBER(name) (int32_t)config_group_number(c, e->img, e->id, name)
     g->config = (struct streams_config){
         .session_ms = NUMBER("streams.session.timeout.ms"),
         .heartbeat_ms = NUMBER("streams.heartbeat.interval.ms"),

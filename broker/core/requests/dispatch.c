@@ -20,27 +20,12 @@
 #define SMALL_DECODED_MAX ((size_t)256 << 10)
 #define SMALL_FRAME_MAX   ((size_t)128 << 10)
 
-#define NEEDS(name, ...) static const struct need NEEDS_OF_##name[] = {__VA_ARGS__};
-#define WHOLE(operation)                                                                           \
-    {                                                                                              \
-        NEED_WHOLE, ACL_##operation, ACL_CLUSTER                                                   \
-    }
-#define EACH(operation, resource, when)                                                            \
-    {                                                                                              \
-        NEED_EACH, ACL_##operation, ACL_##resource                                                 \
-    }
-#define OR(operation, resource)                                                                    \
-    {                                                                                              \
-        NEED_OR, ACL_##operation, ACL_##resource                                                   \
-    }
-#define NOTHING(why)                                                                               \
-    {                                                                                              \
-        .kind = NEED_NOTHING                                                                       \
-    }
-#define NODES                                                                                      \
-    {                                                                                              \
-        .kind = NEED_NODE                                                                          \
-    }
+#define NEEDS(name, ...)                static const struct need NEEDS_OF_##name[] = {__VA_ARGS__};
+#define WHOLE(operation)                {NEED_WHOLE, ACL_##operation, ACL_CLUSTER}
+#define EACH(operation, resource, when) {NEED_EACH, ACL_##operation, ACL_##resource}
+#define OR(operation, resource)         {NEED_OR, ACL_##operation, ACL_##resource}
+#define NOTHING(why)                    {.kind = NEED_NOTHING}
+#define NODES                           {.kind = NEED_NODE}
 #include "broker/handlers/needs.def"
 #undef NEEDS
 

@@ -345,9 +345,9 @@ static bool union_put(struct encoder *e, const struct avro_type *t, const struct
 static bool may_be_mistaken(const struct avro_type *t, const struct avro_member *m,
                             struct slice text)
 {
-    static const char FIRST_BYTES[] = {
-        [JSON_NULL] = 'n',   [JSON_FALSE] = 'f', [JSON_TRUE] = 't', [JSON_NUMBER] = '0',
-        [JSON_STRING] = '"', [JSON_LIST] = '[',  [JSON_MAP] = '{'};
+    static const char FIRST_BYTES[] = {[JSON_NULL] = 'n',   [JSON_FALSE] = 'f',  [JSON_TRUE] = 't',
+                                       [JSON_NUMBER] = '0', [JSON_STRING] = '"', [JSON_LIST] = '[',
+                                       [JSON_MAP] = '{'};
     const char *first = memchr(FIRST_BYTES, text.data[0], sizeof(FIRST_BYTES));
     enum json_kind kind = first != NULL ? (enum json_kind)(first - FIRST_BYTES) : JSON_NUMBER;
     FOR_EACH (other, t->members, t->count)

@@ -27,9 +27,9 @@ struct parser {
 
 unsigned js_type_of(const struct js_value *v)
 {
-    static const unsigned OF_KIND[] = {
-        [JSON_NULL] = JS_NULL,     [JSON_FALSE] = JS_BOOLEAN, [JSON_TRUE] = JS_BOOLEAN,
-        [JSON_STRING] = JS_STRING, [JSON_LIST] = JS_ARRAY,    [JSON_MAP] = JS_OBJECT};
+    static const unsigned OF_KIND[] = {[JSON_NULL] = JS_NULL,    [JSON_FALSE] = JS_BOOLEAN,
+                                       [JSON_TRUE] = JS_BOOLEAN, [JSON_STRING] = JS_STRING,
+                                       [JSON_LIST] = JS_ARRAY,   [JSON_MAP] = JS_OBJECT};
     if (v->kind == JSON_NUMBER)
         return js_number_is_whole(v->text) ? JS_INTEGER : JS_FRACTION;
     return OF_KIND[v->kind];

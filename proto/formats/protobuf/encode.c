@@ -280,9 +280,9 @@ static bool is_wrapped_as(const struct json *value, const char *full_name)
 /* An object with the message's fields is also taken, unless objects mean something else. */
 static bool put_known(struct encoder *e, const struct pb_message *m, const struct json *value)
 {
-    static const int32_t NUMBERS[] = {
-        [JSON_NULL] = 1, [JSON_NUMBER] = 2, [JSON_STRING] = 3, [JSON_FALSE] = 4,
-        [JSON_TRUE] = 4, [JSON_MAP] = 5,    [JSON_LIST] = 6};
+    static const int32_t NUMBERS[] = {[JSON_NULL] = 1,  [JSON_NUMBER] = 2, [JSON_STRING] = 3,
+                                      [JSON_FALSE] = 4, [JSON_TRUE] = 4,   [JSON_MAP] = 5,
+                                      [JSON_LIST] = 6};
     const struct pb_known *known = m->known;
     bool is_object = value->kind == JSON_MAP;
     const struct json *type = is_object ? json_get(value, "@type") : NULL;

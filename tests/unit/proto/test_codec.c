@@ -7,11 +7,8 @@
 #include "proto/codec.h"
 #include "tests/unit/unit.h"
 
-#define BYTES(s)                                                                                   \
-    {                                                                                              \
-        (const uint8_t *)(s), sizeof(s) - 1                                                        \
-    }
-#define MB (1024u * 1024)
+#define BYTES(s) {(const uint8_t *)(s), sizeof(s) - 1}
+#define MB       (1024u * 1024)
 
 static const char text[] =
     "millrace millrace millrace millrace millrace millrace millrace millrace "

@@ -130,9 +130,7 @@ TEST(decisions_are_those_of_a_plain_search)
 /* ---- specific cases -------------------------------------------------------------------------- */
 
 #define TOPIC(permission, pattern, operation, name, principal)                                     \
-    {                                                                                              \
-        ACL_TOPIC, pattern, operation, permission, SLICE(name), SLICE(principal), SLICE("*")       \
-    }
+    {ACL_TOPIC, pattern, operation, permission, SLICE(name), SLICE(principal), SLICE("*")}
 
 /* KAFKA-14265: the search for prefixes must not end at a name that is not a prefix. */
 TEST(a_name_between_two_prefixes_hides_none)

@@ -24,7 +24,7 @@ static struct slice text_draw(struct drawn *d)
 {
     static const char *const PIECES[] = {
         "a", "Z",  ",",  "=",  "=2C", "=3D", ",r=", ",p=",
-        " ", "\"", "%s", "\\", "ß",   "密",  "😀",   ",tokenauth=true"};
+        " ", "\"", "%s", "\\", "ß",   "密",  "😀",  ",tokenauth=true"};
     struct slice text = SLICE("");
     for (uint64_t left = 1 + rng_below(&d->rng, 8); left > 0; left--)
         text = arena_printf(&d->arena, SLICE_FMT "%s", SLICE_ARG(text),

@@ -5,42 +5,15 @@
 #include "proto/messages.h"
 #include "tests/unit/unit.h"
 
-#define VERSIONS                                                                                   \
-    {                                                                                              \
-        .key = API_API_VERSIONS, .version = 4, .known = true                                       \
-    }
-#define VERSIONS_NEW                                                                               \
-    {                                                                                              \
-        .key = API_API_VERSIONS, .version = 99                                                     \
-    }
-#define HANDSHAKE                                                                                  \
-    {                                                                                              \
-        .key = API_SASL_HANDSHAKE, .version = 1, .known = true                                     \
-    }
-#define HANDSHAKE_0                                                                                \
-    {                                                                                              \
-        .key = API_SASL_HANDSHAKE, .version = 0, .known = true                                     \
-    }
-#define HANDSHAKE_9                                                                                \
-    {                                                                                              \
-        .key = API_SASL_HANDSHAKE, .version = 9                                                    \
-    }
-#define TOKEN                                                                                      \
-    {                                                                                              \
-        .key = API_SASL_AUTHENTICATE, .version = 2, .known = true                                  \
-    }
-#define TOKEN_9                                                                                    \
-    {                                                                                              \
-        .key = API_SASL_AUTHENTICATE, .version = 9                                                 \
-    }
-#define METADATA                                                                                   \
-    {                                                                                              \
-        .key = API_METADATA, .version = 12, .known = true                                          \
-    }
-#define UNKNOWN                                                                                    \
-    {                                                                                              \
-        .key = 999, .version = 0                                                                   \
-    }
+#define VERSIONS     {.key = API_API_VERSIONS, .version = 4, .known = true}
+#define VERSIONS_NEW {.key = API_API_VERSIONS, .version = 99}
+#define HANDSHAKE    {.key = API_SASL_HANDSHAKE, .version = 1, .known = true}
+#define HANDSHAKE_0  {.key = API_SASL_HANDSHAKE, .version = 0, .known = true}
+#define HANDSHAKE_9  {.key = API_SASL_HANDSHAKE, .version = 9}
+#define TOKEN        {.key = API_SASL_AUTHENTICATE, .version = 2, .known = true}
+#define TOKEN_9      {.key = API_SASL_AUTHENTICATE, .version = 9}
+#define METADATA     {.key = API_METADATA, .version = 12, .known = true}
+#define UNKNOWN      {.key = 999, .version = 0}
 
 TEST(a_request_is_admitted_by_the_state)
 {

@@ -338,8 +338,9 @@ static void check_step(const struct image_partition *old, const struct image_par
     assert_true(new->leader_epoch >= old->leader_epoch);
     assert_true(new->partition_epoch >= old->partition_epoch);
     assert_true(new->leader == old->leader || new->leader_epoch > old->leader_epoch);
-    bool same = new->leader == old->leader &&new->isr_count == old->isr_count &&new->elr_count ==
-                old->elr_count &&memcmp(new->isr, old->isr, (size_t)old->isr_count * 4) == 0;
+    bool same = new->leader == old->leader && new->isr_count == old->isr_count &&
+                new->elr_count == old->elr_count &&
+                memcmp(new->isr, old->isr, (size_t)old->isr_count * 4) == 0;
     assert_true(same || new->partition_epoch > old->partition_epoch);
 }
 

@@ -16,7 +16,7 @@ static struct {
     atomic_bool failed;
     int64_t allocated;        /* the last producer id that was acknowledged */
     raft_index applied, last; /* the log's indexes at the crash */
-} * run;
+} *run;
 
 static int fail_at;
 
